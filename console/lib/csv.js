@@ -6,6 +6,9 @@ import { attribute, textOf, toJson, typeOf } from "./values.js";
 /** Spreadsheets evaluate such text even in quotes, and some of them skip white space first. @param {string} text */
 const isFormula = (text) => /^[^!-\uffff]*[=+\-@\t\r]/.test(text);
 
+/** An import asks about a last row that begins with such a word. @param {string} text */
+const labelsTotals = (text) => /^\s*(totals?|subtotal|grand total|sum|summe|gesamt|totale|totaal):?\s*$/i.test(text);
+
 /** @param {string} text */
 const quoted = (text) => (/^$|[",;|\t\r\n]|^\s|\s$/.test(text) ? `"${text.replace(/"/g, '""')}"` : text);
 
@@ -17,7 +20,8 @@ function column(items, name, key) {
   // An import would take a row that names the key for another header.
   const namesKey = (/** @type {string} */ text) => [text, text.replace(/:\w+(:escaped)?$| \(\w+\)$/, "")]
     .some((title) => title.trim().toLowerCase() === key.toLowerCase());
-  const needsEscape = (/** @type {string} */ text) => (type === "S" || type === "B") && (isFormula(text) || namesKey(text));
+  const needsEscape = (/** @type {string} */ text) => (type === "S" || type === "B") &&
+    (isFormula(text) || namesKey(text) || (name === key && text === texts.at(-1) && labelsTotals(text)));
   const isEscaped = isFormula(name) || texts.some((text) => text !== undefined && needsEscape(text));
   const escape = (/** @type {string} */ text, /** @type {boolean} */ isNeeded) => (isEscaped && (isNeeded || text.startsWith("'")) ? `'${text}` : text);
   return [

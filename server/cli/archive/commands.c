@@ -56,7 +56,6 @@ enum flag_name {
     DATA,
     TABLE,
     AS,
-    NO_TTL,
     AT,
     FLAG_COUNT
 };
@@ -82,7 +81,7 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
                 LIST | VERIFY | PRUNE | RESTORE },
     [TIMELINE] = { "--timeline", "NAME", "one of an archive's timelines", LIST | VERIFY | PRUNE | RESTORE },
     [COMMIT] = { "--commit", "N", "instead of --at: the state as of this commit of the archive", RESTORE },
-    [KEEP] = { "--keep-days", "N", "run, prune: keep this many days restorable [14]", RUN | PRUNE },
+    [KEEP] = { "--keep-days", "N", "run, prune: keep this many days restorable [run: 14]", RUN | PRUNE },
     [TRIAL_RESTORE] = { "--restore", "", "verify: also restore into a temporary folder, and check the result",
                         VERIFY },
     [INTERVAL] = { "--interval", "DURATION", "run: upload new changes this often, such as 500ms or 1m [5s]",
@@ -99,7 +98,6 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [DATA] = { "--data", "DIR", NULL, RESTORE },
     [TABLE] = { "--table", "NAME", NULL, RESTORE },
     [AS] = { "--as", "NAME", NULL, RESTORE },
-    [NO_TTL] = { "--no-ttl", "", NULL, RESTORE },
     [AT] = { "--at", "TIME", NULL, RESTORE },
 };
 
@@ -246,14 +244,10 @@ static const char *assign_restore(struct arguments *a)
 
     transfer->destination = a->words[1];
     transfer->table = a->values[TABLE];
-    transfer->omits_ttl = a->values[NO_TTL] != NULL;
     transfer->new_name = a->values[AS] != NULL ? a->values[AS] : transfer->table;
     transfer->database.directory = (struct pl_directory_options){ .path = a->values[DATA], .writes = true };
     if (transfer->table == NULL && (connects || a->values[AS] != NULL || a->values[DATA] != NULL))
         return "--as, --data and the flags of a connection need --table";
-    if (transfer->table == NULL && transfer->omits_ttl)
-        return "--no-ttl needs --table: to keep the expired items of a whole database, serve it with --hold "
-               "yes";
     if (connects && a->values[DATA] != NULL)
         return "--data goes with none of the flags of a connection";
     if (transfer->table != NULL && !(pl_table_name_is_valid(pl_str(transfer->table)) &&
@@ -280,6 +274,8 @@ static const char *assign(struct arguments *a)
     options->lists_commits = a->values[COMMITS] != NULL;
     if ((a->values[KEY_FILE] == NULL) == (a->values[UNENCRYPTED] == NULL))
         return "an archive needs either --key-file FILE or --unencrypted";
+    if (a->action->bit == PRUNE && a->values[KEEP] == NULL)
+        return "prune cannot know how many days the archiver keeps: give it the same --keep-days";
     if (!read_count(a->values[KEEP], 0, DAYS_MAX, &days))
         return "expected a number of days, up to 36500, after --keep-days";
     options->keep_ms = days * DAY_MS;

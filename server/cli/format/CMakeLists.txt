@@ -2,6 +2,7 @@ add_library(pl_cli_format STATIC
   cancel.c
   csv_cell.c
   csv_columns.c
+  csv_date.c
   csv_header.c
   csv_read.c
   csv_records.c

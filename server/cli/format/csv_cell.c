@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/format/csv_cell.h"
 
+#include "cli/format/csv_date.h"
 #include "cli/format/json_scan.h"
 #include "model/json/typed.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <strings.h>
 
 #define MINUS "\u2212"
@@ -13,6 +13,20 @@
 static bool is_word(struct pl_bytes text, const char *word)
 {
     return text.len == strlen(word) && strncasecmp(text.data, word, text.len) == 0;
+}
+
+bool pl_cell_labels_totals(struct pl_bytes text)
+{
+    static const char *const labels[] = { "total", "totals", "subtotal", "grand total", "sum",
+                                          "summe", "gesamt", "totale",   "totaal" };
+
+    text = pl_bytes_trim(text);
+    if (text.len > 0 && text.data[text.len - 1] == ':')
+        text.len--;
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++)
+        if (is_word(text, labels[i]))
+            return true;
+    return false;
 }
 
 bool pl_cell_bool(struct pl_bytes text, bool *out)
@@ -97,54 +111,6 @@ bool pl_cell_number(struct pl_bytes text, enum pl_decimal_mark decimal, struct p
     return len > 0 && pl_number_parse(pl_bytes(plain, len), out, NULL) == 0;
 }
 
-/* Two numbers of one or two digits and one of four, with the same separator between them. */
-static bool split_date(struct pl_bytes text, unsigned parts[3])
-{
-    size_t first = count_digits(text, 0), second = count_digits(text, first + 1), year = first + second + 2;
-
-    if (first < 1 || first > 2 || second < 1 || second > 2 || text.len != year + 4 ||
-        count_digits(text, year) != 4 || memchr("/.-", text.data[first], 3) == NULL ||
-        text.data[year - 1] != text.data[first])
-        return false;
-    for (size_t i = 0; i < text.len; i++) {
-        if (isdigit((uint8_t)text.data[i]))
-            *parts = *parts * 10 + (unsigned)(text.data[i] - '0');
-        else
-            parts++;
-    }
-    return true;
-}
-
-static unsigned days_of(unsigned month, unsigned year)
-{
-    static const uint8_t days[] = { 0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
-    bool leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-
-    return month > 12 ? 0 : days[month] + (month == 2 && leap);
-}
-
-bool pl_cell_date(struct pl_bytes text, enum pl_date_order order, char out[PL_CELL_DATE_BYTES])
-{
-    unsigned parts[3] = { 0 }, day, month;
-
-    if (!split_date(pl_bytes_trim(text), parts))
-        return false;
-    day = parts[order == PL_DATES_MDY];
-    month = parts[order != PL_DATES_MDY];
-    return day >= 1 && day <= days_of(month, parts[2]) &&
-           snprintf(out, PL_CELL_DATE_BYTES, "%04u-%02u-%02u", parts[2], month, day) < PL_CELL_DATE_BYTES;
-}
-
-static enum pl_cell_kind date_kind(struct pl_bytes text)
-{
-    char date[PL_CELL_DATE_BYTES];
-    bool dmy = pl_cell_date(text, PL_DATES_DMY, date), mdy = pl_cell_date(text, PL_DATES_MDY, date);
-
-    if (dmy && mdy && memchr(text.data, '.', text.len) == NULL)
-        return PL_CELL_DATE;
-    return dmy ? PL_CELL_DMY : mdy ? PL_CELL_MDY : PL_CELL_TEXT;
-}
-
 static enum pl_cell_kind number_kind(struct pl_bytes text)
 {
     struct pl_number number;
@@ -153,7 +119,7 @@ static enum pl_cell_kind number_kind(struct pl_bytes text)
     size_t sign = sign_length(text);
 
     if (!point && !comma)
-        return date_kind(text);
+        return pl_cell_date_kind(text);
     if (count_digits(text, sign) > 1 && text.data[sign] == '0')
         return PL_CELL_CODE;
     if (point != comma)
@@ -253,7 +219,7 @@ static enum pl_cell_kind word_kind(struct pl_bytes text)
     for (size_t i = 0; text.len < sizeof missing[0] && i < sizeof missing / sizeof missing[0]; i++)
         if (pl_bytes_equal(text, pl_str(missing[i])))
             return PL_CELL_MISSING;
-    return pl_cell_bool(text, &truth) ? PL_CELL_BOOL : PL_CELL_TEXT;
+    return pl_cell_bool(text, &truth) ? PL_CELL_BOOL : pl_cell_date_kind(text);
 }
 
 enum pl_cell_kind pl_cell_kind(struct pl_bytes text)

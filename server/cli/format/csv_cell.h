@@ -17,6 +17,9 @@ enum pl_cell_kind {
     PL_CELL_DMY,         /* 31/01/2026, and 01.02.2026 */
     PL_CELL_MDY,         /* 01/31/2026 */
     PL_CELL_DATE,        /* 01/02/2026 */
+    PL_CELL_CLEAR_DATE,  /* 2026/01/31 or 31 Jan 2026 */
+    PL_CELL_ISO_DATE,    /* 2026-01-31, which no conversion changes */
+    PL_CELL_FAR_DATE,    /* before 1900 or after 2199, such as the part number 10-12-3456 */
     PL_CELL_MISSING,     /* NA, NaN, NULL, null or \N */
     PL_CELL_TYPED,       /* a list or map in DynamoDB's typed JSON: [{"S":"a"}] */
     PL_CELL_BRACKETS,    /* [] or {} */
@@ -28,15 +31,13 @@ enum pl_cell_kind {
     PL_CELL_KINDS,
 };
 
-enum { PL_CELL_DATE_BYTES = sizeof "2026-01-31" };
-
 /* All of these ignore spaces around the text. False: it is no such value. */
 enum pl_cell_kind pl_cell_kind(struct pl_bytes text);
 bool pl_cell_bool(struct pl_bytes text, bool *out);
 /** Digits may be grouped in threes by the other mark, no-break spaces or apostrophes. */
 bool pl_cell_number(struct pl_bytes text, enum pl_decimal_mark decimal, struct pl_number *out);
-/** Gives the date as ISO 8601 writes it. */
-bool pl_cell_date(struct pl_bytes text, enum pl_date_order order, char out[PL_CELL_DATE_BYTES]);
+/** A word such as "Total" or "Sum:". */
+bool pl_cell_labels_totals(struct pl_bytes text);
 
 /** Build a list or map whose elements are in DynamoDB's typed JSON, as the AWS console writes them. */
 bool pl_cell_build_typed(struct pl_bytes text, struct pl_builder *b);

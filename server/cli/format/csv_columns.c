@@ -14,7 +14,7 @@ enum {
     EITHER_MARK = KIND(MAYBE_POINT) | KIND(MAYBE_COMMA),
     WITH_MARK = KIND(POINT) | KIND(COMMA) | EITHER_MARK,
     NUMBERS = KIND(INTEGER) | WITH_MARK,
-    DATES = KIND(DMY) | KIND(MDY) | KIND(DATE),
+    DATES = KIND(DMY) | KIND(MDY) | KIND(DATE) | KIND(CLEAR_DATE), /* that are converted without a flag */
     DOCUMENTS = KIND(TYPED) | KIND(BRACKETS),
     PRESENT = ALL & ~KIND(MISSING),
     RARE_ONE_IN = 10, /* fewer numbers among text, such as the title 1984, are text too */
@@ -169,9 +169,9 @@ static uint64_t count_of(const struct pl_column *column, unsigned kinds)
     return count;
 }
 
-bool pl_column_has_only(const struct pl_column *column, enum pl_cell_kind kind)
+uint64_t pl_column_cell_count(const struct pl_column *column)
 {
-    return column->cells[kind].count == count_of(column, ALL);
+    return count_of(column, ALL);
 }
 
 /* ---- naming what is ambiguous ----------------------------------------------------------------------- */
@@ -272,7 +272,7 @@ static void check_numbers(const struct pl_column *column, bool is_key, struct pl
 
 bool pl_column_needs_all_rows(const struct pl_column *column, const struct pl_table *table)
 {
-    if (column->declared != PL_COLUMN_UNKNOWN || key_type(table, column->name) != PL_COLUMN_UNKNOWN)
+    if (column->declared != PL_COLUMN_UNKNOWN || pl_format_is_defined_name(table, column->name))
         return false;
     if (column->type == PL_COLUMN_N)
         return count_of(column, KIND(MISSING) | LOOKALIKES) > 0;
@@ -353,25 +353,62 @@ static enum pl_decimal_mark infer_mark(const struct pl_column *column, enum pl_d
     return of_file != PL_DECIMAL_UNKNOWN ? of_file : PL_DECIMAL_POINT;
 }
 
-static enum pl_date_order infer_dates(const struct pl_column *column, enum pl_date_order given,
-                                      struct pl_buf *problems)
+/* True if most cells are of `kinds`, or some are and the others have the form that those would get. */
+static bool has_dates(const struct pl_column *column, unsigned kinds)
+{
+    uint64_t count = count_of(column, kinds);
+
+    return 2 * count > count_of(column, ALL) ||
+           (count > 0 && count_of(column, ALL & ~kinds & ~KIND(ISO_DATE)) == 0);
+}
+
+/* Programs ask for an item by the key that they know, so only a flag that names the column may rewrite one. */
+static void show_key_of_dates(const struct pl_column *column, unsigned kinds, struct pl_buf *problems)
+{
+    int len = (int)column->name.len;
+
+    show_problem(problems, column, kinds, 0, "dates in a key. Add ");
+    pl_buf_append_format(
+        problems,
+        "--type '%.*s:S' to keep them as they are, or --dates '%.*s:dmy' or :mdy to store them as YYYY-MM-DD",
+        len, column->name.data, len, column->name.data);
+}
+
+static enum pl_date_order infer_order(const struct pl_column *column, struct pl_buf *problems)
 {
     static const char advice[] = "day or month first? Add --dates dmy, --dates mdy or --dates text";
     bool dmy = count_of(column, KIND(DMY)) > 0, mdy = count_of(column, KIND(MDY)) > 0;
+    unsigned others = ALL & ~DATES & ~KIND(ISO_DATE);
+
+    if (count_of(column, others) > 0)
+        show_problem(
+            problems, column, DATES, others,
+            "dates or text? Add --dates text, or --dates dmy or mdy to reject the rows without a date");
+    else if (dmy && mdy)
+        show_problem(problems, column, KIND(DMY), KIND(MDY), advice);
+    else if (!dmy && !mdy && count_of(column, KIND(DATE)) > 0)
+        show_problem(problems, column, KIND(DATE), 0, advice);
+    return mdy ? PL_DATES_MDY : PL_DATES_DMY;
+}
+
+static enum pl_date_order infer_dates(const struct pl_column *column, bool is_key, enum pl_date_order given,
+                                      struct pl_buf *problems)
+{
+    unsigned kinds = given == PL_DATES_UNKNOWN ? DATES : DATES | KIND(FAR_DATE);
     bool is_kept =
         column->is_declared_by_table ? given == PL_DATES_UNKNOWN : column->declared != PL_COLUMN_UNKNOWN;
 
-    if (column->type != PL_COLUMN_S || is_kept || 2 * count_of(column, DATES) <= count_of(column, ALL))
+    if (column->type != PL_COLUMN_S)
         return PL_DATES_TEXT;
-    if (given != PL_DATES_UNKNOWN)
-        return given;
-    if (count_of(column, ALL & ~DATES) > 0)
-        show_problem(
-            problems, column, DATES, ALL & ~DATES,
-            "dates or text? Add --dates text, or --dates dmy or mdy to reject the rows without a date");
-    else if (dmy == mdy)
-        show_problem(problems, column, dmy ? KIND(DMY) : KIND(DATE), mdy ? KIND(MDY) : 0, advice);
-    return dmy ? PL_DATES_DMY : PL_DATES_MDY;
+    if (column->dates != PL_DATES_UNKNOWN)
+        return column->dates;
+    if (is_kept || given == PL_DATES_TEXT || !has_dates(column, kinds))
+        return PL_DATES_TEXT;
+    if (is_key) {
+        show_key_of_dates(column, kinds, problems);
+        return PL_DATES_TEXT;
+    }
+    return given != PL_DATES_UNKNOWN ? given : infer_order(column, problems);
 }
 
 int pl_columns_resolve(struct pl_column *columns, size_t count, const struct pl_table *table,
@@ -389,7 +426,7 @@ int pl_columns_resolve(struct pl_column *columns, size_t count, const struct pl_
             column->type = infer_type(column, &problems);
         if (column->type == PL_COLUMN_N && column->declared == PL_COLUMN_UNKNOWN)
             check_numbers(column, of_key != PL_COLUMN_UNKNOWN, &problems);
-        column->dates = infer_dates(column, options->dates, &problems);
+        column->dates = infer_dates(column, of_key != PL_COLUMN_UNKNOWN, options->dates, &problems);
         if (column->decimal == PL_DECIMAL_UNKNOWN)
             column->decimal = options->decimal;
     }

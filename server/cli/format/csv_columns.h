@@ -47,7 +47,7 @@ struct pl_column {
     /* Bit N % 64 is set if a cell is N.1 or N.9, and if one is N.10. */
     uint64_t before_tenth, tenth;
     bool has_padded_fraction; /* such as 1.05 or 1.00 */
-    /* What pl_columns_resolve() finds. It keeps a `decimal` that is already set. */
+    /* What pl_columns_resolve() finds. It keeps a `decimal` or `dates` that a flag has set. */
     enum pl_column_type type;
     enum pl_decimal_mark decimal;
     enum pl_date_order dates;
@@ -74,8 +74,8 @@ struct pl_column_title pl_column_title_parse_console(struct pl_bytes text);
 /** Remove the apostrophe that escapes `text`, if it has one. */
 struct pl_bytes pl_column_unescape(struct pl_bytes text);
 
-/** True if all observed cells are of this kind. */
-bool pl_column_has_only(const struct pl_column *column, enum pl_cell_kind kind);
+/** The number of cells that were observed. */
+uint64_t pl_column_cell_count(const struct pl_column *column);
 
 /** Count a cell that is not empty. */
 void pl_column_observe(struct pl_column *column, struct pl_bytes text, uint64_t line);

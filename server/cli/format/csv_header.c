@@ -187,6 +187,8 @@ static int no_header(const struct pl_key_schema *keys, struct pl_input *input, s
 
     if (pl_input_rewind(input, NULL) != 0 || pl_input_next(input, &first, NULL) != 1)
         first = pl_str("");
+    if (pl_input_check_first_line(input, first, why) != 0)
+        return PL_EINVALID;
     first = pl_bytes_shortened(pl_input_without_line_end(first), QUOTED_BYTES_MAX);
     return pl_reason_set(why, PL_EINVALID,
                          "%s has no header that names the table's key, %.*s%s%.*s: check the spelling, "
@@ -355,29 +357,55 @@ static void respell_key(struct pl_csv_header *header, struct pl_bytes key)
 }
 
 /* A column with a declared type keeps its name, so that an export can preserve such an attribute. */
-static void respell_index_keys(struct pl_csv_header *header)
+static void respell_other_names(struct pl_csv_header *header)
 {
     for (struct pl_column *column = header->columns; column < header->columns + header->column_count;
          column++) {
-        const struct pl_key_attribute *key = pl_format_similar_index_key(header->job->table, column->name);
+        struct pl_bytes name = pl_format_similar_name(header->job->table, column->name);
 
-        if (key == NULL || find_column(header, key->name) != NULL ||
+        if (name.len == 0 || find_column(header, name) != NULL ||
             (column->declared != PL_COLUMN_UNKNOWN && !header->is_console))
             continue;
-        header->job->note("column %.*s is stored as %.*s, the key of an index", (int)column->name.len,
-                          column->name.data, (int)key->name.len, key->name.data);
-        column->name = key->name;
+        header->job->note("column %.*s is stored as %.*s, as the table's definition spells it",
+                          (int)column->name.len, column->name.data, (int)name.len, name.data);
+        column->name = name;
     }
 }
 
-/* Split "COLUMN:WORD". NULL: there is no such column. */
+/* Split "COLUMN:WORD", where the column may be spelled as in the file or as in the table. NULL: there is no such column. */
 static struct pl_column *split_option(const struct pl_csv_header *header, const char *option,
                                       const char **word)
 {
     const char *colon = strrchr(option, ':');
+    struct pl_bytes name = pl_bytes(option, colon == NULL ? 0 : (size_t)(colon - option));
+    struct pl_column *column = find_column(header, name);
 
     *word = colon == NULL ? "" : colon + 1;
-    return colon == NULL ? NULL : find_column(header, pl_bytes(option, (size_t)(colon - option)));
+    for (size_t i = 0; i < header->column_count && column == NULL && name.len > 0; i++)
+        if (pl_name_equal_ignoring_case(header->columns[i].name, name))
+            column = &header->columns[i];
+    return column;
+}
+
+static int apply_date_orders(struct pl_csv_header *header, struct pl_reason *why)
+{
+    const struct pl_option_list *orders = &header->job->options.date_orders;
+
+    for (size_t i = 0; i < orders->count; i++) {
+        const char *word;
+        struct pl_column *column = split_option(header, orders->values[i], &word);
+        enum pl_date_order order = strcmp(word, "dmy") == 0    ? PL_DATES_DMY
+                                   : strcmp(word, "mdy") == 0  ? PL_DATES_MDY
+                                   : strcmp(word, "text") == 0 ? PL_DATES_TEXT
+                                                               : PL_DATES_UNKNOWN;
+
+        if (column == NULL || order == PL_DATES_UNKNOWN)
+            return pl_reason_set(why, PL_EINVALID,
+                                 "--dates %s: expected a column of the file, a colon, and dmy, mdy or text",
+                                 orders->values[i]);
+        column->dates = order;
+    }
+    return 0;
 }
 
 static int apply_options(struct pl_csv_header *header, struct pl_reason *why)
@@ -405,7 +433,7 @@ static int apply_options(struct pl_csv_header *header, struct pl_reason *why)
                                  options->decimals.values[i]);
         column->decimal = strcmp(word, "point") == 0 ? PL_DECIMAL_POINT : PL_DECIMAL_COMMA;
     }
-    return 0;
+    return apply_date_orders(header, why);
 }
 
 int pl_csv_header_read(struct pl_csv_header *header, const struct pl_read_job *job,
@@ -428,10 +456,8 @@ int pl_csv_header_read(struct pl_csv_header *header, const struct pl_read_job *j
     respell_key(header, keys->partition->name);
     if (keys->sort_count > 0)
         respell_key(header, keys->sort->name);
-    rc = apply_options(header, why);
-    if (rc == 0)
-        respell_index_keys(header);
-    return rc;
+    respell_other_names(header);
+    return apply_options(header, why);
 }
 
 int pl_csv_header_write_typed(const struct pl_csv_header *header, const struct pl_csv_records *records,
@@ -440,7 +466,9 @@ int pl_csv_header_write_typed(const struct pl_csv_header *header, const struct p
     bool quotes = !records->ignores_quotes && memchr(header->text.data, '"', header->text.len) != NULL;
 
     for (size_t i = 0; i < header->column_count; i++) {
-        struct pl_bytes title = header->titles[i];
+        /* A part of the row names could look like row numbers, so their column gets its name. */
+        bool has_row_names = i == 0 && header->has_row_names && !header->columns[0].is_skipped;
+        struct pl_bytes title = has_row_names ? header->columns[0].name : header->titles[i];
 
         if (i > 0)
             pl_buf_append_format(out, "%c%s", records->delimiter, records->trims ? " " : "");

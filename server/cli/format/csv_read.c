@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "cli/format/csv_date.h"
 #include "cli/format/csv_header.h"
 #include "cli/format/formats.h"
 #include "model/json/json.h"
@@ -13,7 +14,9 @@ struct reader {
     uint64_t previous_line; /* where the record before the current one ends */
     uint64_t repeated_header_count;
     uint64_t row_count, wider_row_count; /* wider: by one cell than the header */
-    uint64_t totals_line;                /* of the last row that looks like one of totals; 0: none */
+    uint64_t totals_line;                /* of the last row, if it looks like one of totals; 0: it does not */
+    uint64_t skipped_totals_count;
+    bool has_row_numbers[2]; /* so far the first column counts the rows from 0, or from 1 */
     bool has_stray_quote, has_underline;
     struct pl_buf typed_header; /* saved with rejected rows, so that they get the same types later */
     struct pl_buf item, binary;
@@ -27,9 +30,7 @@ static int check_encoding(const struct reader *reader)
 {
     if (pl_bytes_is_utf8(pl_buf_view(&reader->records.text)))
         return 0;
-    return pl_reason_set(reader->why, PL_EINVALID,
-                         "%s:%" PRIu64
-                         ": the text is not UTF-8: name its encoding, such as --encoding windows-1252",
+    return pl_reason_set(reader->why, PL_EINVALID, "%s:%" PRIu64 ": " PL_INPUT_NOT_UTF8,
                          reader->records.input->name, reader->records.line);
 }
 
@@ -98,21 +99,47 @@ static bool is_null(const struct reader *reader, const struct pl_cell *cell)
     return false;
 }
 
-/* Spreadsheets label such a row in its first cell that is not empty. It may also be an item, so it only gets a warning. */
-static bool looks_like_totals(const struct pl_csv_records *records)
+/* Spreadsheets label a row of totals in its first cell that is not empty. */
+static struct pl_bytes label_of(const struct pl_csv_records *records)
 {
-    static const char *const labels[] = { "total", "totals", "subtotal", "grand total", "sum",
-                                          "summe", "gesamt", "totale",   "totaal" };
-    struct pl_bytes label = { 0 };
+    for (size_t i = 0; i < records->count; i++)
+        if (!pl_cell_is_empty(&records->cells[i]))
+            return pl_bytes_trim(records->cells[i].text);
+    return pl_str("");
+}
 
-    for (size_t i = 0; i < records->count && label.len == 0; i++)
-        label = pl_bytes_trim(records->cells[i].text);
-    if (label.len > 0 && label.data[label.len - 1] == ':')
-        label.len--;
-    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++)
-        if (pl_name_equal_ignoring_case(label, pl_str(labels[i])))
-            return true;
-    return false;
+/* Notes below the totals are no items, so they do not count as later rows. A file's only row is not a total of anything. */
+static int find_totals(struct reader *reader)
+{
+    const struct pl_csv_records *records = &reader->records;
+
+    if (reader->previous_line >= reader->header.body_line && pl_cell_labels_totals(label_of(records)))
+        reader->totals_line = records->line;
+    else if (reader->totals_line != 0 && check_shape(reader) == 0 &&
+             !pl_cell_is_empty(&records->cells[reader->header.key_column]))
+        reader->totals_line = 0;
+    return 0;
+}
+
+static bool is_skipped_total(const struct reader *reader)
+{
+    return reader->job->options.totals == PL_TOTALS_SKIP &&
+           (reader->records.line == reader->totals_line ||
+            pl_name_equal_ignoring_case(label_of(&reader->records), pl_str("subtotal")));
+}
+
+static void observe_row_number(struct reader *reader)
+{
+    struct pl_bytes text =
+        reader->records.count > 0 ? pl_bytes_trim(reader->records.cells[0].text) : pl_str("");
+    char expected[sizeof "18446744073709551615"];
+
+    for (unsigned first = 0; first < 2; first++) {
+        if (!reader->has_row_numbers[first])
+            continue;
+        snprintf(expected, sizeof expected, "%" PRIu64, first + reader->row_count);
+        reader->has_row_numbers[first] = pl_bytes_equal(text, pl_str(expected));
+    }
 }
 
 static int observe_row(struct reader *reader)
@@ -120,6 +147,13 @@ static int observe_row(struct reader *reader)
     const struct pl_csv_records *records = &reader->records;
     int rc = check_encoding(reader);
 
+    if (is_skipped_total(reader)) {
+        reader->skipped_totals_count++;
+        return rc;
+    }
+    if (reader->job->options.totals == PL_TOTALS_UNKNOWN)
+        find_totals(reader);
+    observe_row_number(reader);
     reader->row_count++;
     reader->wider_row_count += pl_csv_records_width(records) == reader->header.column_count + 1;
     if (rc == 0)
@@ -128,8 +162,6 @@ static int observe_row(struct reader *reader)
         rc = pl_csv_header_check_rival(&reader->header, records, reader->previous_line, reader->why);
     if (rc != 0 || check_shape(reader) != 0)
         return rc;
-    if (looks_like_totals(records))
-        reader->totals_line = records->line;
     for (size_t i = 0; i < reader->header.column_count; i++)
         if (!pl_cell_is_empty(&records->cells[i]) && !is_null(reader, &records->cells[i]))
             pl_column_observe(&reader->header.columns[i], records->cells[i].text, records->line);
@@ -243,6 +275,8 @@ static int read_row(struct reader *reader)
                           .text = pl_input_without_line_end(pl_buf_view(&records->text)) };
     int rc = check_shape(reader);
 
+    if (is_skipped_total(reader))
+        return 0;
     if (rc == 0)
         rc = build_item(reader, &row.item);
     if (rc == PL_ENOMEM)
@@ -259,6 +293,7 @@ static int visit_rows(struct reader *reader, int (*visit)(struct reader *reader)
     int rc = pl_csv_records_seek(&reader->records, reader->header.body_line, reader->why);
 
     reader->previous_line = reader->header.body_line - 1;
+    reader->repeated_header_count = 0;
     while (rc == 0 && (rc = pl_csv_records_next(&reader->records, reader->why)) == 1) {
         bool is_header = pl_csv_header_is_repeated(&reader->header, &reader->records);
         bool is_underline = pl_csv_header_is_underline(&reader->header, &reader->records);
@@ -275,6 +310,9 @@ static int visit_rows(struct reader *reader, int (*visit)(struct reader *reader)
 
 static const char *remark_on(const struct pl_column *column)
 {
+    if (column->dates != PL_DATES_TEXT &&
+        column->cells[PL_CELL_CLEAR_DATE].count == pl_column_cell_count(column))
+        return " (stored as YYYY-MM-DD)";
     if (column->dates != PL_DATES_TEXT)
         return column->dates == PL_DATES_DMY ? " (day first, stored as YYYY-MM-DD)"
                                              : " (month first, stored as YYYY-MM-DD)";
@@ -323,10 +361,9 @@ static void report_findings(const struct reader *reader)
     if (reader->repeated_header_count > 0)
         reader->job->note("skipped %" PRIu64 " %s of the header", reader->repeated_header_count,
                           reader->repeated_header_count == 1 ? "repetition" : "repetitions");
-    if (reader->totals_line != 0)
-        reader->job->note("warning: line %" PRIu64
-                          " looks like a row of totals, but is read like any other row",
-                          reader->totals_line);
+    if (reader->skipped_totals_count > 0)
+        reader->job->note("skipped %" PRIu64 " %s of totals", reader->skipped_totals_count,
+                          reader->skipped_totals_count == 1 ? "row" : "rows");
     if (reader->has_underline)
         reader->job->note("skipped the dashes below the header");
     if (reader->row_count > 1 && reader->wider_row_count == reader->row_count)
@@ -334,6 +371,23 @@ static void report_findings(const struct reader *reader)
                           "from R's write.table, put a delimiter before the header");
     if (reader->has_stray_quote)
         reader->job->note("if quotes are ordinary characters in this file, add --quotes none");
+}
+
+/* Totals that are skipped must not influence the types, so they are found in a pass of their own. */
+static int observe_rows(struct reader *reader)
+{
+    enum pl_totals totals = reader->job->options.totals;
+    int rc = totals == PL_TOTALS_SKIP ? visit_rows(reader, find_totals) : 0;
+
+    reader->has_row_numbers[0] = reader->has_row_numbers[1] = reader->header.has_row_names;
+    if (rc == 0)
+        rc = visit_rows(reader, observe_row);
+    if (rc != 0 || totals != PL_TOTALS_UNKNOWN || reader->totals_line == 0)
+        return rc;
+    return pl_reason_set(reader->why, PL_EINVALID,
+                         "the file is ambiguous, and nothing was imported: line %" PRIu64
+                         " looks like a row of totals. Add --totals skip, or --totals keep if it is an item",
+                         reader->totals_line);
 }
 
 static int find_columns(struct reader *reader)
@@ -345,14 +399,15 @@ static int find_columns(struct reader *reader)
     if (rc == 0)
         rc = check_encoding(reader);
     if (rc == 0)
-        rc = visit_rows(reader, observe_row);
+        rc = observe_rows(reader);
     if (rc != 0)
         return rc;
     for (size_t i = 0; i < reader->header.column_count; i++)
         pl_column_take_table_type(&reader->header.columns[i], reader->job->table);
     first = reader->header.columns;
-    first->is_skipped = reader->header.has_row_names && first->declared == PL_COLUMN_UNKNOWN &&
-                        pl_column_has_only(first, PL_CELL_INTEGER);
+    first->is_skipped =
+        reader->header.has_row_names && first->declared == PL_COLUMN_UNKNOWN &&
+        (reader->has_row_numbers[0] || reader->has_row_numbers[1] || pl_column_cell_count(first) == 0);
     options.delimiter = reader->records.delimiter;
     return pl_columns_resolve(first, reader->header.column_count, reader->job->table, &options, reader->why);
 }

@@ -12,6 +12,7 @@ struct attribute {
     struct pl_column column;
     enum pl_column_type type; /* that holds all of its values */
     bool has_empty_value;
+    bool pads_decimals;    /* 1.234 is written as 1.2340 */
     struct pl_value value; /* in the row that is written; type 0: none */
 };
 
@@ -21,6 +22,8 @@ struct writer {
     struct attribute *in_order[PL_COLUMNS_MAX]; /* the key, and then the others by name */
     size_t count;
     char delimiter;
+    uint64_t item_count;
+    bool ends_like_totals; /* the last item's key is a word such as "Total" */
     struct pl_arena arena; /* owns the attributes */
     FILE *spool;           /* length size_t ▸ item, for each item */
     struct pl_buf item, cell, escaped;
@@ -134,7 +137,11 @@ static int spool_item(struct writer *writer, struct pl_bytes item)
         if (rc != 0)
             return rc;
         observe(writer, attribute, value);
+        if (attribute == writer->in_order[0])
+            writer->ends_like_totals =
+                writer->item_count > 0 && pl_cell_labels_totals(text_of(writer, attribute->type, value));
     }
+    writer->item_count++;
     return 0;
 }
 
@@ -194,10 +201,27 @@ static struct pl_bytes escape(struct writer *writer, struct pl_bytes text, bool 
 static void write_value(struct writer *writer, const struct attribute *attribute)
 {
     struct pl_bytes text = text_of(writer, attribute->type, attribute->value);
+    bool is_like_totals =
+        writer->ends_like_totals && attribute == writer->in_order[0] && pl_cell_labels_totals(text);
 
     if (attribute->column.is_escaped)
-        text = escape(writer, text, needs_escape(writer, attribute->type, text));
+        text = escape(writer, text, is_like_totals || needs_escape(writer, attribute->type, text));
     write_cell(&writer->output.pending, text);
+    if (attribute->pads_decimals && pl_cell_kind(text) == PL_CELL_MAYBE_POINT)
+        pl_buf_append_byte(&writer->output.pending, '0');
+}
+
+/* Between tabs, 1.234 could also be 1234 with a separator of thousands, unless another number shows the decimal mark. */
+static void choose_padding(const struct writer *writer, struct attribute *attribute)
+{
+    struct pl_column_cells *cells = attribute->column.cells;
+
+    attribute->pads_decimals = writer->delimiter != ',' && attribute->type == PL_COLUMN_N &&
+                               cells[PL_CELL_MAYBE_POINT].count > 0 && cells[PL_CELL_POINT].count == 0;
+    if (!attribute->pads_decimals)
+        return;
+    cells[PL_CELL_POINT] = cells[PL_CELL_MAYBE_POINT];
+    cells[PL_CELL_MAYBE_POINT].count = 0;
 }
 
 /* Would an import find the type by itself, into any table with this key? */
@@ -208,7 +232,7 @@ static bool is_inferred(const struct writer *writer, struct attribute *attribute
 
     return !attribute->has_empty_value && !column->is_escaped &&
            pl_column_title_parse(column->name).type == PL_COLUMN_UNKNOWN &&
-           pl_format_similar_index_key(writer->job->table, column->name) == NULL &&
+           pl_format_similar_name(writer->job->table, column->name).len == 0 &&
            pl_columns_resolve(column, 1, &without_indexes,
                               &(struct pl_read_options){ .delimiter = writer->delimiter }, NULL) == 0 &&
            column->type == attribute->type && column->dates == PL_DATES_TEXT;
@@ -254,6 +278,9 @@ static int write_rows(struct writer *writer)
     size_t len;
     int rc = 0;
 
+    writer->in_order[0]->column.is_escaped |= writer->ends_like_totals;
+    for (size_t i = 0; i < writer->count; i++)
+        choose_padding(writer, writer->in_order[i]);
     write_header(writer);
     while (rc == 0 && fread(&len, sizeof len, 1, writer->spool) == 1) {
         char *item = pl_buf_reserve(&writer->item, len);

@@ -40,15 +40,27 @@ static bool is_csv_file(const struct pl_read_job *job, struct pl_bytes start)
             !pl_json_lines_find_preamble(job->table, start).precedes_row);
 }
 
-static void warn_of_mistakes(const struct pl_read_job *job, const struct pl_input *input)
+/* No export begins like this, because it sorts "file" before "line". */
+static bool looks_like_rejected_rows(struct pl_bytes start)
 {
-    struct pl_bytes start = pl_input_buffered(input);
+    return pl_bytes_has_prefix(start, pl_str("{\"line\":")) &&
+           pl_json_scan_find(start, pl_str("reason")).len > 0 &&
+           pl_json_scan_find(start, pl_str("file")).len > 0 &&
+           pl_json_scan_find(start, pl_str("row")).len > 0;
+}
 
-    if (pl_bytes_has_prefix(start, pl_str("{\"line\":")) &&
-        pl_json_scan_find(start, pl_str("reason")).len > 0 && pl_json_scan_find(start, pl_str("row")).len > 0)
-        job->note("warning: %s is a list of rejected rows. Extract them first: jq -rs '.[0].header // empty, "
-                  ".[].row'",
-                  input->name);
+static int check_content(const struct pl_read_job *job, const struct pl_input *input, struct pl_reason *why)
+{
+    if (looks_like_sql(job->path, pl_input_buffered(input)))
+        return pl_reason_set(why, PL_EINVALID, "%s is an SQL script: export the table as CSV with a header",
+                             input->name);
+    if (looks_like_rejected_rows(pl_input_buffered(input)))
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "%s is a list of rejected rows. Extract them first: jq -rs '.[0].header // empty, "
+            ".[].row'. To import the list itself, add --format json",
+            input->name);
+    return 0;
 }
 
 static int read_file(const struct pl_read_job *job, struct pl_reason *why)
@@ -56,15 +68,11 @@ static int read_file(const struct pl_read_job *job, struct pl_reason *why)
     struct pl_input input;
     int rc = pl_input_open(&input, job->path, job->options.encoding, why);
 
-    if (rc == 0 && job->format == PL_FORMAT_DETECT && looks_like_sql(job->path, pl_input_buffered(&input)))
-        rc = pl_reason_set(why, PL_EINVALID, "%s is an SQL script: export the table as CSV with a header",
-                           input.name);
-    if (rc == 0) {
-        bool is_csv = is_csv_file(job, pl_input_buffered(&input));
-
-        warn_of_mistakes(job, &input);
-        rc = is_csv ? pl_csv_read(job, &input, why) : pl_json_file_read(job, &input, true, why);
-    }
+    if (rc == 0 && job->format == PL_FORMAT_DETECT)
+        rc = check_content(job, &input, why);
+    if (rc == 0)
+        rc = is_csv_file(job, pl_input_buffered(&input)) ? pl_csv_read(job, &input, why)
+                                                         : pl_json_file_read(job, &input, true, why);
     pl_input_close(&input);
     return rc;
 }
@@ -116,25 +124,36 @@ int pl_format_write(const struct pl_write_job *job, struct pl_reason *why)
     }
 }
 
-const struct pl_key_attribute *pl_format_similar_index_key(const struct pl_table *table, struct pl_bytes name)
+static struct pl_bytes similar_key(const struct pl_key_schema *keys, struct pl_bytes name)
 {
-    const struct pl_key_attribute *found = NULL;
+    for (int k = 0; k < keys->partition_count + keys->sort_count; k++) {
+        const struct pl_key_attribute *key =
+            k < keys->partition_count ? &keys->partition[k] : &keys->sort[k - keys->partition_count];
 
-    for (uint32_t i = 0; i < table->index_count; i++) {
-        const struct pl_key_schema *keys = &table->indexes[i].keys;
-
-        /* A function may compute its index's key from the attribute as it is spelled. */
-        if (table->indexes[i].projection == PL_PROJECT_FUNCTION)
-            continue;
-        if (pl_key_schema_has(keys, name))
-            return NULL;
-        for (int k = 0; k < keys->partition_count + keys->sort_count; k++) {
-            const struct pl_key_attribute *key =
-                k < keys->partition_count ? &keys->partition[k] : &keys->sort[k - keys->partition_count];
-
-            if (pl_name_equal_ignoring_case(key->name, name))
-                found = key;
-        }
+        if (pl_name_equal_ignoring_case(key->name, name))
+            return key->name;
     }
-    return found == NULL || pl_key_schema_has(&table->keys, name) ? NULL : found;
+    return pl_str("");
+}
+
+bool pl_format_is_defined_name(const struct pl_table *table, struct pl_bytes name)
+{
+    return pl_table_find_key(table, name) != NULL || pl_bytes_equal(table->ttl_attribute, name) ||
+           pl_declared_types_find(table->attributes, name) != NULL;
+}
+
+struct pl_bytes pl_format_similar_name(const struct pl_table *table, struct pl_bytes name)
+{
+    struct pl_bytes found = pl_str("");
+
+    if (name.len > 0 && pl_name_equal_ignoring_case(table->ttl_attribute, name))
+        found = table->ttl_attribute;
+    /* A function may compute its index's key from the attribute as it is spelled. */
+    for (uint32_t i = 0; i < table->index_count && found.len == 0; i++)
+        if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
+            found = similar_key(&table->indexes[i].keys, name);
+    for (uint32_t i = 0; i < table->attributes.count && found.len == 0; i++)
+        if (pl_name_equal_ignoring_case(table->attributes.all[i].name, name))
+            found = table->attributes.all[i].name;
+    return found.len == 0 || pl_format_is_defined_name(table, name) ? pl_str("") : found;
 }

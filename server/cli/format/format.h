@@ -21,12 +21,15 @@ struct pl_row {
     struct pl_bytes text;   /* as the file has it */
     bool has_replaced;      /* set once the row is written: an item with its key was there */
     bool is_truncated;      /* the row is too long, and `text` is only its beginning */
+    bool is_plain_json;     /* and not CSV, or DynamoDB's typed JSON */
+    bool is_change;         /* of an incremental export, where a key may come again */
     struct pl_bytes header; /* of a CSV file; otherwise empty */
 };
 
 enum pl_decimal_mark { PL_DECIMAL_UNKNOWN, PL_DECIMAL_POINT, PL_DECIMAL_COMMA };
 enum pl_date_order { PL_DATES_UNKNOWN, PL_DATES_DMY, PL_DATES_MDY, PL_DATES_TEXT };
 enum pl_quoting { PL_QUOTES_UNKNOWN, PL_QUOTES_CSV, PL_QUOTES_NONE };
+enum pl_totals { PL_TOTALS_UNKNOWN, PL_TOTALS_SKIP, PL_TOTALS_KEEP };
 
 /** The values of a flag that may be repeated. */
 struct pl_option_list {
@@ -43,9 +46,11 @@ struct pl_read_options {
     enum pl_quoting quotes;
     enum pl_decimal_mark decimal;
     enum pl_date_order dates;
-    struct pl_option_list types;    /* "Column:N" */
-    struct pl_option_list decimals; /* "Column:point" or "Column:comma" */
-    struct pl_option_list nulls;    /* words that stand for a missing value */
+    enum pl_totals totals;
+    struct pl_option_list types;       /* "Column:N" */
+    struct pl_option_list decimals;    /* "Column:point" or "Column:comma" */
+    struct pl_option_list date_orders; /* "Column:dmy", "Column:mdy" or "Column:text" */
+    struct pl_option_list nulls;       /* words that stand for a missing value */
 };
 
 enum { PL_EXPORT_SOURCE_BYTES = 512 };
@@ -68,7 +73,7 @@ struct pl_read_job {
     int (*period)(void *state, const struct pl_export_period *period, struct pl_reason *why);
     /** Gets what a person should know about how the file is read. */
     void (*note)(const char *format, ...) __attribute__((format(printf, 1, 2)));
-    /** Called besides `note` for the rows of `source` that are not read, or with an empty one if a later page is missing. May be NULL. */
+    /** Called for the rows of `source` that are not read, or with an empty one if a later page is missing. May be NULL. */
     void (*left_out)(void *state, const char *file, struct pl_bytes source);
     void *state;
 };
@@ -98,8 +103,13 @@ static inline bool pl_name_equal_ignoring_case(struct pl_bytes a, struct pl_byte
     return a.len == b.len && strncasecmp(a.data, b.data, a.len) == 0;
 }
 
-/** The key attribute of an index whose name differs from `name` only in letter case. NULL if there is none, or if `name` itself is a key. */
-const struct pl_key_attribute *pl_format_similar_index_key(const struct pl_table *table,
-                                                           struct pl_bytes name);
+/** True for a key of the table or of an index, the ttl, and a declared attribute. */
+bool pl_format_is_defined_name(const struct pl_table *table, struct pl_bytes name);
+
+/**
+ * The name of an index's key, of the ttl or of a declared attribute that differs from `name` only in letter case. Empty if there is
+ * none, or if the table's definition has `name` itself.
+ */
+struct pl_bytes pl_format_similar_name(const struct pl_table *table, struct pl_bytes name);
 
 #endif

@@ -21,17 +21,6 @@ static int read_chunk(struct pl_input *input, struct pl_buf *to, struct pl_reaso
     return rc;
 }
 
-/* Text in an older encoding is hardly ever valid UTF-8, so the first chunk that is not all ASCII decides. */
-static bool turns_out_utf8(struct pl_input *input)
-{
-    struct pl_bytes chunk = pl_bytes_shortened(pl_buf_view(&input->raw), CHUNK_BYTES - 1);
-
-    for (size_t i = 0; input->may_be_utf8 && i < chunk.len; i++)
-        if ((uint8_t)chunk.data[i] >= 0x80)
-            return input->may_be_utf8 = pl_bytes_is_utf8(chunk);
-    return false;
-}
-
 /* An incomplete character stays in `raw` for the next chunk. */
 static int convert(struct pl_input *input, struct pl_reason *why)
 {
@@ -40,11 +29,6 @@ static int convert(struct pl_input *input, struct pl_reason *why)
 
     if (to == NULL)
         return PL_ENOMEM;
-    if (turns_out_utf8(input))
-        return pl_reason_set(why, PL_EINVALID,
-                             "%s looks like UTF-8, which --encoding %s would garble: import it without that "
-                             "flag. If it really is %s, convert it first with iconv -f %s -t UTF-8",
-                             input->name, input->encoding, input->encoding, input->encoding);
     if (iconv(input->converter, &from, &left, &to, &room) == (size_t)-1 && (errno == EILSEQ || input->ended))
         return pl_reason_set(why, PL_EINVALID, "%s is not valid %s: name its encoding with --encoding",
                              input->name, input->encoding);
@@ -142,22 +126,6 @@ static int refuse_other_formats(const struct pl_input *input, struct pl_reason *
     return 0;
 }
 
-/* By the byte-order mark, or by the zero bytes of two ASCII characters. */
-static const char *detect_encoding(struct pl_bytes start)
-{
-    uint32_t first = start.len < 4 ? 1 << 24 | 1 : pl_get_be32(start.data);
-
-    if (first == 0xFFFE0000)
-        return "UTF-32LE";
-    if (first == 0x0000FEFF)
-        return "UTF-32BE";
-    if (first >> 16 == 0xFFFE || (first & 0x00FF00FF) == 0)
-        return "UTF-16LE";
-    if (first >> 16 == 0xFEFF || (first & 0xFF00FF00) == 0)
-        return "UTF-16BE";
-    return NULL;
-}
-
 static void close_converter(struct pl_input *input)
 {
     if (input->converter != NULL)
@@ -169,9 +137,6 @@ static int decode_first_chunk(struct pl_input *input, struct pl_reason *why)
 {
     iconv_t converter;
 
-    input->may_be_utf8 = input->encoding != NULL && strcasestr(input->encoding, "UTF") == NULL;
-    if (input->encoding == NULL)
-        input->encoding = detect_encoding(pl_buf_view(&input->raw));
     if (input->encoding == NULL) {
         pl_buf_append_bytes(&input->text, pl_buf_view(&input->raw));
         return pl_buf_status(&input->text);
@@ -305,4 +270,14 @@ struct pl_bytes pl_input_without_line_end(struct pl_bytes line)
     while (line.len > 0 && (line.data[line.len - 1] == '\n' || line.data[line.len - 1] == '\r'))
         line.len--;
     return line;
+}
+
+int pl_input_check_first_line(const struct pl_input *input, struct pl_bytes text, struct pl_reason *why)
+{
+    size_t len = line_length(text, 0);
+
+    text = len > 0 ? pl_bytes(text.data, len) : pl_bytes_shortened(text, CHUNK_BYTES / 2);
+    if (pl_bytes_is_utf8(text) && memchr(text.data, '\0', text.len) == NULL)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "%s:1: " PL_INPUT_NOT_UTF8, input->name);
 }

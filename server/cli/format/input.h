@@ -9,7 +9,7 @@
 /**
  * A text file, read in lines or in pieces of any length:
  *
- *     file ─▸ gunzip, if it is gzip ─▸ to UTF-8, if it is UTF-16, UTF-32 or a named encoding ─▸ lines
+ *     file ─▸ gunzip, if it is gzip ─▸ to UTF-8, if another encoding is named ─▸ lines
  *
  * Lines end with LF, CR LF or CR. A byte-order mark is dropped. Text that is taken for UTF-8 is not checked.
  */
@@ -24,13 +24,16 @@ struct pl_input {
     size_t taken_bytes; /* of `text` */
     bool ended;         /* nothing follows `text` */
     bool is_pipe;
-    bool may_be_utf8; /* although another encoding was named */
-    FILE *copy;       /* the text that a pipe has delivered so far; NULL unless it must be read again */
+    FILE *copy; /* the text that a pipe has delivered so far; NULL unless it must be read again */
 };
 
 enum { PL_INPUT_LINE_BYTES_MAX = 16 << 20 };
 
-/** `path` (NULL: standard input) and `encoding` (NULL: detect it) must outlive `input`. Close it after a failure too. */
+#define PL_INPUT_NOT_UTF8                                                                                    \
+    "the file is not UTF-8: save it as UTF-8, or name its encoding, such as --encoding UTF-16 or "           \
+    "--encoding windows-1252"
+
+/** `path` (NULL: standard input) and `encoding` (NULL: UTF-8) must outlive `input`. Close it after a failure too. */
 int pl_input_open(struct pl_input *input, const char *path, const char *encoding, struct pl_reason *why);
 void pl_input_close(struct pl_input *input);
 
@@ -52,5 +55,8 @@ int pl_input_allow_rewind(struct pl_input *input, struct pl_reason *why);
 int pl_input_rewind(struct pl_input *input, struct pl_reason *why);
 
 struct pl_bytes pl_input_without_line_end(struct pl_bytes line);
+
+/** `text` is the beginning of the input. PL_EINVALID: its first line has a zero byte, or bytes that are not UTF-8. */
+int pl_input_check_first_line(const struct pl_input *input, struct pl_bytes text, struct pl_reason *why);
 
 #endif

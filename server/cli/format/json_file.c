@@ -329,8 +329,10 @@ int pl_json_file_read(const struct pl_read_job *job, struct pl_input *input, boo
                       struct pl_reason *why)
 {
     struct reader reader = { .job = job, .input = input, .rows = { .job = job, .input = input }, .why = why };
-    int rc = skip_space(&reader);
+    int rc = pl_input_check_first_line(input, pl_input_buffered(input), why);
 
+    if (rc == 0)
+        rc = skip_space(&reader);
     if (rc == 0 && job->options.source != NULL && !is_at(&reader, '{'))
         rc = syntax_error(&reader, "expected an object that contains the items");
     for (bool is_first = true; rc == 0 && pl_input_buffered(input).len > 0; is_first = false) {
@@ -338,11 +340,8 @@ int pl_json_file_read(const struct pl_read_job *job, struct pl_input *input, boo
         if (rc == 0)
             rc = skip_space(&reader);
     }
-    if (rc == 0 && is_last && reader.has_next_page) {
+    if (rc == 0 && is_last && reader.has_next_page)
         report_left_out(&reader, pl_str(""));
-        job->note("warning: %s ends with a LastEvaluatedKey or NextToken, so its table may have more items",
-                  input->name);
-    }
     pl_json_rows_deinit(&reader.rows);
     return rc;
 }

@@ -120,6 +120,7 @@ static int parse_change(struct pl_json_rows *rows, struct pl_row *row)
 
     pl_arena_reset(&rows->arena);
     pl_buf_clear(&rows->item);
+    row->is_change = true;
     rc = read_member(rows, row->text, "NewImage", &row->item);
     if (rc != PL_ENOTFOUND)
         return rc;
@@ -148,8 +149,10 @@ static int parse(struct pl_json_rows *rows, struct pl_row *row)
     enum pl_format format = rows->job->format;
 
     if (read_in_any_form(rows, text, &row->item) &&
-        (format == PL_FORMAT_DETECT || (format == PL_FORMAT_JSON) == (rows->form == PLAIN)))
+        (format == PL_FORMAT_DETECT || (format == PL_FORMAT_JSON) == (rows->form == PLAIN))) {
+        row->is_plain_json = rows->form == PLAIN;
         return 0;
+    }
     if (format != PL_FORMAT_JSON && is_change(rows, row->text))
         return parse_change(rows, row);
     return read_as(rows, intended_form(rows, text), text, &row->item);
@@ -172,9 +175,7 @@ int pl_json_rows_add(struct pl_json_rows *rows, struct pl_bytes text, uint64_t l
                              row.file);
     if (rc != 0) {
         row.kind = PL_ROW_REJECTED;
-        row.reason = pl_bytes_is_utf8(text)
-                         ? pl_reason_text(&rows->reason, rc)
-                         : "the row is not UTF-8: name the file's encoding with --encoding";
+        row.reason = pl_bytes_is_utf8(text) ? pl_reason_text(&rows->reason, rc) : PL_INPUT_NOT_UTF8;
     }
     return rows->job->row(rows->job->state, &row, why);
 }

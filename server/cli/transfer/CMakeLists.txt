@@ -15,5 +15,6 @@ add_library(pl_cli_transfer STATIC
   restore.c
   restore_table.c
   restore_time.c
+  seen_keys.c
   swaps.c)
 target_link_libraries(pl_cli_transfer PUBLIC pl_daemon pl_cli_format pl_cli_client)

@@ -216,7 +216,7 @@ static int report_losses(struct pl_rescue *rescue, struct pl_reason *why)
 }
 
 static int fill_by_salvage(struct pl_database_options options, struct pl_bytes modules, const char *folder,
-                           struct pl_progress_meter *meter, struct pl_reason *why)
+                           struct pl_progress_meter *meter, bool *is_partial, struct pl_reason *why)
 {
     struct pl_rescue *rescue = options.directory.rescue;
     struct pl_database db;
@@ -226,6 +226,7 @@ static int fill_by_salvage(struct pl_database_options options, struct pl_bytes m
     rc = pl_database_open(&db, &options, why);
     if (rc == 0)
         rc = fill(&db, modules, folder, meter, why);
+    *is_partial = pl_directory_may_lack_writes(db.directory);
     pl_database_close(&db);
     for (size_t at = 0; rc == 0 && at < rescue->orphans.len; at += 4)
         rc = export_orphan(rescue, pl_get_le32(rescue->orphans.data + at), why);
@@ -233,6 +234,7 @@ static int fill_by_salvage(struct pl_database_options options, struct pl_bytes m
         rc = export_strays(rescue, why);
     if (rc == 0 && !pl_rescue_has_losses(rescue) && rescue->cause.text[0] != '\0')
         pl_progress_note("warning: %s. Nothing is lost", rescue->cause.text);
+    *is_partial |= pl_rescue_has_losses(rescue);
     return rc == 0 && pl_rescue_has_losses(rescue) ? report_losses(rescue, why) : rc;
 }
 
@@ -242,6 +244,7 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
     struct pl_progress_meter meter = pl_progress_begin("backed up", 0);
     struct pl_scripts scripts = { 0 };
     struct pl_new_folder folder;
+    bool is_partial = db != NULL && pl_directory_may_lack_writes(db->directory);
     int rc = transfer->scripts == NULL ? 0 : pl_scripts_read(&scripts, transfer->scripts, why);
 
     umask(0077); /* as private as a data directory */
@@ -250,8 +253,9 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
     if (rc == 0) {
         struct pl_bytes modules = pl_buf_view(&scripts.packed);
 
-        rc = db != NULL ? fill(db, modules, folder.staging, &meter, why)
-                        : fill_by_salvage(transfer->database, modules, folder.staging, &meter, why);
+        rc = db != NULL
+                 ? fill(db, modules, folder.staging, &meter, why)
+                 : fill_by_salvage(transfer->database, modules, folder.staging, &meter, &is_partial, why);
         rc = pl_new_folder_close(&folder, rc, PL_BACKUP_MANIFEST, why);
     }
     if (rc == 0)
@@ -259,10 +263,10 @@ int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *d
     else if (db != NULL && strstr(pl_reason_text(why, rc), pl_error_sentence(PL_ECORRUPT)) != NULL)
         pl_progress_note("hint: CHECK names the damaged table, and backup --salvage saves what is readable");
     pl_scripts_deinit(&scripts);
-    return rc;
+    return rc == 0 && is_partial ? PL_TRANSFER_PARTIAL : rc;
 }
 
-int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, struct pl_reason *why)
+int pl_transfer_salvage(const struct pl_transfer *transfer, struct pl_reason *why)
 {
     struct pl_transfer salvage = *transfer;
     struct pl_rescue rescue = { .run_kinds = pl_runs_kinds(), .item_kind = PL_KIND_ITEM };
@@ -270,7 +274,6 @@ int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, st
 
     salvage.database.directory.rescue = &rescue;
     rc = pl_transfer_backup(&salvage, NULL, why);
-    *is_partial = pl_rescue_has_losses(&rescue);
     pl_rescue_deinit(&rescue);
     return rc;
 }

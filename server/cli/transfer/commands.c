@@ -31,6 +31,7 @@ enum flag_name {
     DRY_RUN,
     RAW,
     IF_ABSENT,
+    DUPLICATES,
     SOURCE,
     ANY_ORDER,
     ENCODING,
@@ -39,13 +40,13 @@ enum flag_name {
     DATES,
     TYPE,
     NULL_WORD,
+    TOTALS,
     HEADER,
     QUOTES,
     REJECTED,
     PROGRESS,
     TABLE,
     AS,
-    NO_TTL,
     AT,
     FLAG_COUNT
 };
@@ -59,24 +60,27 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
     [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", "the file format [from the file's name or content]",
                  EXPORT | IMPORT },
     [DRY_RUN] = { "--dry-run", "", "show the types and the first items, and write nothing", IMPORT },
-    [RAW] = { "--raw", "", "skip before_write and triggers", IMPORT },
+    [RAW] = { "--raw", "", "skip before_write and triggers, and accept misspelt names in JSON", IMPORT },
     [IF_ABSENT] = { "--if-absent", "", "add only the items that the table lacks", IMPORT },
+    [DUPLICATES] = { "--duplicates", "reject|last",
+                     "for a row whose key an earlier, different row has [reject]", IMPORT },
     [SOURCE] = { "--source", "NAME", "the table or array to read, if the input has several", IMPORT },
-    [ANY_ORDER] = { "--any-order", "", "accept an incremental S3 export out of order, or of another table",
-                    IMPORT },
-    [ENCODING] = { "--encoding", "NAME", "the encoding if it is not Unicode, such as windows-1252", IMPORT },
+    [ANY_ORDER] = { "--any-order", "", "accept an S3 export that may not continue the last one", IMPORT },
+    [ENCODING] = { "--encoding", "NAME", "the encoding if it is not UTF-8, such as UTF-16 or windows-1252",
+                   IMPORT },
     [DELIMITER] = { "--delimiter", "CHARACTER", "CSV: the character between cells, or tab", IMPORT },
     [DECIMAL] = { "--decimal", "point|comma", "CSV: the decimal mark; COLUMN:point for one column", IMPORT },
-    [DATES] = { "--dates", "dmy|mdy|text", "CSV: how to read dates such as 01/02/2026", IMPORT },
+    [DATES] = { "--dates", "dmy|mdy|text", "CSV: how to read 01/02/2026; COLUMN:dmy for one column", IMPORT },
     [TYPE] = { "--type", "COLUMN:TYPE", "CSV: a column's type, such as S, N or JSON; repeatable", IMPORT },
     [NULL_WORD] = { "--null", "WORD", "CSV: text that means a missing value; repeatable", IMPORT },
+    [TOTALS] = { "--totals", "skip|keep", "CSV: for a last row that begins with a word such as Total",
+                 IMPORT },
     [HEADER] = { "--header", "LINE", "CSV: the line number of the header", IMPORT },
     [QUOTES] = { "--quotes", "csv|none", "CSV: whether double quotes enclose cells", IMPORT },
     [REJECTED] = { "--rejected", "FILE", "write rejected rows to this file [FILE.rejected]", IMPORT },
     [PROGRESS] = { "--progress", "FILE", "save the position for resuming here [FILE.progress]", IMPORT },
     [TABLE] = { "--table", "NAME", "restore only this table, into an existing database", RESTORE },
     [AS] = { "--as", "NAME", "the name of the restored table", RESTORE },
-    [NO_TTL] = { "--no-ttl", "", "with --table: leave out its ttl, so that expired items stay", RESTORE },
     [AT] = { "--at", "TIME",
              "from a table's history or an archive: 2026-01-31T12:00:00Z, 10m (ago) or latest", RESTORE },
 };
@@ -89,7 +93,6 @@ struct arguments {
     const char **directories; /* all values of --data */
     size_t directory_count;
     struct pl_transfer transfer;
-    bool is_partial; /* the result of a salvage */
     struct pl_reason why;
 };
 
@@ -129,6 +132,8 @@ static struct pl_option_list *list_for(struct pl_read_options *options, int flag
 {
     if (flag == DECIMAL && strchr(value, ':') != NULL)
         return &options->decimals;
+    if (flag == DATES && strchr(value, ':') != NULL)
+        return &options->date_orders;
     return flag == TYPE ? &options->types : flag == NULL_WORD ? &options->nulls : NULL;
 }
 
@@ -257,7 +262,8 @@ static void assign_flags(struct arguments *a)
         a->values[FORMAT] == NULL && has_any(a, DELIMITER, QUOTES) ? PL_FORMAT_CSV : a->choices[FORMAT];
     transfer->is_raw = a->values[RAW] != NULL;
     transfer->keeps_existing = a->values[IF_ABSENT] != NULL;
-    transfer->omits_ttl = a->values[NO_TTL] != NULL;
+    transfer->keeps_last_duplicate =
+        a->values[DUPLICATES] != NULL && strcmp(a->values[DUPLICATES], "last") == 0;
     transfer->allows_any_order = a->values[ANY_ORDER] != NULL;
     transfer->is_dry_run = a->values[DRY_RUN] != NULL;
     if (transfer->is_dry_run) /* loading modules could create or alter tables */
@@ -271,6 +277,7 @@ static void assign_flags(struct arguments *a)
         a->values[DELIMITER] != NULL ? read_delimiter(a->values[DELIMITER]) : '\0';
     transfer->read_options.decimal = a->choices[DECIMAL];
     transfer->read_options.dates = a->choices[DATES];
+    transfer->read_options.totals = a->choices[TOTALS];
     transfer->read_options.quotes = a->choices[QUOTES];
     transfer->read_options.header_line = read_line_number(a->values[HEADER]);
     transfer->read_options.source = a->values[SOURCE];
@@ -293,6 +300,10 @@ static const char *find_conflict(const struct arguments *a)
         return "--salvage requires --data: stop the server first";
     if (has_any(a, DELIMITER, TYPE) && transfer->format != PL_FORMAT_CSV)
         return "--delimiter, --decimal, --dates and --type apply only to CSV";
+    if (a->values[TOTALS] != NULL && transfer->format != PL_FORMAT_CSV)
+        return "--totals applies only to CSV";
+    if (transfer->keeps_last_duplicate && transfer->keeps_existing)
+        return "--if-absent keeps the first row of a key, so it does not take --duplicates last";
     if (has_any(a, NULL_WORD, QUOTES) && transfer->format != PL_FORMAT_CSV)
         return "--null, --header and --quotes apply only to CSV";
     if (a->values[HEADER] != NULL && transfer->read_options.header_line == 0)
@@ -332,7 +343,7 @@ static int run(struct arguments *a)
     if (a->transfer.destination != NULL)
         return pl_transfer_restore(&a->transfer, &a->why);
     if (a->values[SALVAGE] != NULL)
-        return pl_transfer_salvage(&a->transfer, &a->is_partial, &a->why);
+        return pl_transfer_salvage(&a->transfer, &a->why);
     rc = pl_database_open(&db, &a->transfer.database, &a->why);
     if (rc == 0)
         rc = (a->values[AT] != NULL ? pl_transfer_restore_time : a->command->run)(&a->transfer, &db, &a->why);
@@ -345,27 +356,30 @@ int pl_transfer_main(const char *command, int arg_count, char **args, pl_shell_s
     size_t capacity = (size_t)arg_count + 1;
     const char **types = calloc(capacity, sizeof *types), **decimals = calloc(capacity, sizeof *decimals),
                **nulls = calloc(capacity, sizeof *nulls),
+               **date_orders = calloc(capacity, sizeof *date_orders),
                **directories = calloc(capacity, sizeof *directories);
     struct pl_read_options lists = { .types.values = types,
                                      .decimals.values = decimals,
+                                     .date_orders.values = date_orders,
                                      .nulls.values = nulls };
     struct arguments a = { .command = find_command(command),
                            .directories = directories,
                            .transfer = { .database = { .connect.addresses = PL_CONNECT_ADDRESS,
                                                        .find_secret = configured },
                                          .read_options = lists } };
-    int rc = types == NULL || decimals == NULL || nulls == NULL || directories == NULL
+    int rc = types == NULL || decimals == NULL || nulls == NULL || date_orders == NULL || directories == NULL
                  ? PL_ENOMEM
                  : read_arguments(&a, arg_count, args);
     int failure = rc == PL_EINVALID ? EXIT_USAGE : EXIT_FAILURE;
 
     if (rc == 0)
         rc = run(&a);
-    if (rc != 0)
+    if (rc != 0 && rc != PL_TRANSFER_PARTIAL)
         pl_progress_note("perilune %s: %s", command, pl_reason_text(&a.why, rc));
     free(types);
     free(decimals);
     free(nulls);
+    free(date_orders);
     free(directories);
-    return rc != 0 ? failure : a.is_partial ? EXIT_PARTIAL : EXIT_SUCCESS;
+    return rc == 0 ? EXIT_SUCCESS : rc == PL_TRANSFER_PARTIAL ? EXIT_PARTIAL : failure;
 }

@@ -27,6 +27,7 @@ struct pl_directory {
     struct pl_directory *companions; /* without loops */
     struct pl_node **companion_nodes;
     uint32_t companion_count; /* that are open */
+    bool may_lack_writes;
 };
 
 /* A directory is made only where modules define the tables to import into. */
@@ -121,14 +122,13 @@ static int compare_clusters(const struct pl_directory *directory, const struct p
 }
 
 /* A member's directory is only opened for a backup or an export. */
-static int prepare_member(const struct pl_directory *directory, struct pl_reason *why)
+static int prepare_member(struct pl_directory *directory, struct pl_reason *why)
 {
-    bool may_lack_writes;
-    int rc = pl_offline_backup_prepare(directory->node, &may_lack_writes, why);
+    int rc = pl_offline_backup_prepare(directory->node, &directory->may_lack_writes, why);
 
-    if (rc == 0 && may_lack_writes)
+    if (rc == 0 && directory->may_lack_writes)
         pl_progress_note(
-            "warning: acknowledged writes may be missing, because other nodes of the cluster may have "
+            "acknowledged writes may be missing, because other nodes of the cluster may have "
             "newer data. Start the nodes and use --connect, or give perilune backup a --data for "
             "each node that is left");
     return rc;
@@ -196,6 +196,11 @@ int pl_directory_open(const struct pl_directory_options *options, struct pl_dire
     }
     *out = directory;
     return 0;
+}
+
+bool pl_directory_may_lack_writes(const struct pl_directory *directory)
+{
+    return directory != NULL && directory->may_lack_writes;
 }
 
 void pl_directory_close(struct pl_directory *directory)

@@ -24,6 +24,9 @@ struct pl_directory_options {
 int pl_directory_open(const struct pl_directory_options *options, struct pl_directory **out, int *fd,
                       struct pl_reason *why);
 
+/** True for too few directories of a cluster, whose other nodes may have acknowledged later writes. False for NULL. */
+bool pl_directory_may_lack_writes(const struct pl_directory *directory);
+
 /** NULL is allowed. */
 void pl_directory_close(struct pl_directory *directory);
 

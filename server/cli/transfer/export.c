@@ -19,14 +19,15 @@ static int next_item(void *state, struct pl_item *out, struct pl_reason *why)
                : pl_backup_reader_next_item(&source->reader, source->reader.manifest.tables->id, out, why);
 }
 
-static void warn_of_migration(const struct pl_table *table)
+/* No import can tell the two shapes apart. */
+static int report_migration(const struct pl_table *table)
 {
     struct pl_bytes name = table->migrations[table->migration_count - 1].name;
 
-    pl_progress_note(
-        "warning: the migration %.*s is unfinished, so the export may have items in both the old "
-        "and the new shape. Export again when it has finished",
-        (int)name.len, name.data);
+    pl_progress_note("the migration %.*s is unfinished, so the export may have items in both the old "
+                     "and the new shape. Export again when it has finished",
+                     (int)name.len, name.data);
+    return PL_TRANSFER_PARTIAL;
 }
 
 int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why)
@@ -49,7 +50,7 @@ int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *d
     if (rc == 0)
         pl_progress_end(&source.meter, manifest->item_count, "from", transfer->table);
     if (rc == 0 && manifest->tables->is_migrating)
-        warn_of_migration(manifest->tables->definition);
+        rc = report_migration(manifest->tables->definition);
     pl_backup_reader_close(&source.reader);
-    return rc;
+    return rc == 0 && pl_directory_may_lack_writes(db->directory) ? PL_TRANSFER_PARTIAL : rc;
 }

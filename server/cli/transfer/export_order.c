@@ -48,69 +48,77 @@ static int64_t imported_until_ms(const struct pl_table *table)
     return pl_timestamp_parse(line);
 }
 
-static int check_source(const struct pl_table *table, const struct pl_export_period *period,
-                        struct pl_reason *why)
-{
-    char last[PL_EXPORT_SOURCE_BYTES];
+/* What is recorded of the last import. */
+struct last {
+    int64_t until_ms; /* 0: nothing is */
+    char until[PL_TIMESTAMP_BYTES], source[PL_EXPORT_SOURCE_BYTES];
+    bool has_other_source;
+};
 
-    read_line(table, SOURCE_FILE, last);
-    if (last[0] == '\0' || period->source[0] == '\0' || strcmp(last, period->source) == 0)
+/* Repeating the last export is harmless, and is how corrected rules get another try at its rows. */
+static int check_full(const struct last *last, const struct pl_export_period *period,
+                      enum pl_export_target target, struct pl_reason *why)
+{
+    bool is_older = period->to_ms < last->until_ms;
+
+    if (target == PL_EXPORT_INTO_EMPTY || last->until_ms == 0 || (target == PL_EXPORT_RESUMED && !is_older) ||
+        (period->to_ms == last->until_ms && !last->has_other_source))
         return 0;
-    pl_progress_note("warning: this export is of %s, but the last imported one was of %s", period->source,
-                     last);
-    return period->is_incremental
-               ? pl_reason_set(
-                     why, PL_EINVALID,
-                     "this export has the changes of another table. Add --any-order to import it anyway")
-               : 0;
+    return pl_reason_set(
+        why, PL_EINVALID,
+        "the table already has the items of an export of %s. This full export %s. Import it into an "
+        "empty table, or add --any-order",
+        last->until,
+        last->has_other_source ? "is of another table"
+        : is_older             ? "may be older, and would then undo newer changes"
+                               : "cannot remove the items that were deleted since");
 }
 
-void pl_export_order_warn_of_deletes(const struct pl_table *table, const struct pl_export_period *period)
+static int check_incremental(const struct last *last, const struct pl_export_period *period,
+                             enum pl_export_target target, struct pl_reason *why)
 {
-    int64_t until_ms = imported_until_ms(table);
-    char until[PL_TIMESTAMP_BYTES];
+    char from[PL_TIMESTAMP_BYTES], to[PL_TIMESTAMP_BYTES];
 
-    if (period->is_incremental || until_ms == 0 || period->to_ms <= until_ms)
-        return;
-    pl_timestamp_format(until_ms, until);
-    pl_progress_note(
-        "warning: items that were deleted at the source since the last imported export, of %s, stay "
-        "in the table. To be rid of them, import this full export into an empty table",
-        until);
-}
-
-int pl_export_order_check(const struct pl_table *table, const struct pl_export_period *period,
-                          struct pl_reason *why)
-{
-    char until[PL_TIMESTAMP_BYTES], from[PL_TIMESTAMP_BYTES], to[PL_TIMESTAMP_BYTES];
-    int64_t until_ms = imported_until_ms(table);
-    int rc = check_source(table, period, why);
-
-    if (rc != 0)
-        return rc;
-    pl_timestamp_format(until_ms, until);
+    if (last->has_other_source)
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "this export is of %s, but the last imported one was of %s. Add --any-order to import "
+            "the changes of another table",
+            period->source, last->source);
+    if (last->until_ms == 0 || period->from_ms == 0 || period->to_ms == 0)
+        return target != PL_EXPORT_INTO_ITEMS
+                   ? 0
+                   : pl_reason_set(
+                         why, PL_EINVALID,
+                         "cannot check the order of this incremental export, because %s. It could undo "
+                         "newer changes. Add --any-order if it is the next one",
+                         last->until_ms == 0 ? "no earlier import into this table is recorded on this machine"
+                                             : "its manifest has no times");
     pl_timestamp_format(period->from_ms, from);
     pl_timestamp_format(period->to_ms, to);
-    if (!period->is_incremental) {
-        if (period->to_ms != 0 && period->to_ms < until_ms)
-            pl_progress_note("warning: this export of %s is older than the last imported one, of %s", to,
-                             until);
-    } else if (until_ms == 0 || period->from_ms == 0 || period->to_ms == 0) {
-        pl_progress_note("warning: cannot check the order of this incremental export: %s",
-                         until_ms == 0 ? "no earlier import into this table is recorded on this machine"
-                                       : "its manifest has no times");
-    } else if (period->from_ms > until_ms) {
+    if (period->from_ms > last->until_ms)
         return pl_reason_set(why, PL_EINVALID,
                              "an export was skipped: the changes from %s to %s are missing. Import them "
                              "first, or add --any-order",
-                             until, from);
-    } else if (period->to_ms < until_ms) {
+                             last->until, from);
+    if (period->to_ms < last->until_ms)
         return pl_reason_set(why, PL_EINVALID,
                              "this export is out of order: it ends at %s, and would undo newer changes up to "
                              "%s. Add --any-order to import it anyway",
-                             to, until);
-    }
+                             to, last->until);
     return 0;
+}
+
+int pl_export_order_check(const struct pl_table *table, const struct pl_export_period *period,
+                          enum pl_export_target target, struct pl_reason *why)
+{
+    struct last last = { .until_ms = imported_until_ms(table) };
+
+    pl_timestamp_format(last.until_ms, last.until);
+    read_line(table, SOURCE_FILE, last.source);
+    last.has_other_source =
+        last.source[0] != '\0' && period->source[0] != '\0' && strcmp(last.source, period->source) != 0;
+    return (period->is_incremental ? check_incremental : check_full)(&last, period, target, why);
 }
 
 /* A failure shows when the file is written. */

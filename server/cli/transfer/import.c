@@ -7,6 +7,7 @@
 #include "cli/transfer/loader.h"
 #include "cli/transfer/preview.h"
 #include "cli/transfer/progress.h"
+#include "cli/transfer/seen_keys.h"
 #include "model/json/tree.h"
 
 #include <inttypes.h>
@@ -18,11 +19,12 @@ struct importer {
     struct pl_export_period period; /* of an S3 export */
     bool was_empty;                 /* the table, when the import began */
     bool is_resumed;
-    uint64_t unindexed_count;   /* rows that spell an index's key in another letter case */
-    struct pl_reason unindexed; /* about the first of them */
-    uint64_t blank_count;       /* rows in which an index's key is null or empty */
-    struct pl_reason blank;     /* about the first of them */
-    struct pl_buf item;         /* the last such row, without those attributes */
+    bool lacks_pages; /* the file is only the beginning of a Scan or Query */
+    struct pl_seen_keys seen;
+    struct pl_reason refusal; /* of the last row that was rejected for its spelling */
+    uint64_t blank_count;     /* rows in which an index's key is null or empty */
+    struct pl_reason blank;   /* about the first of them */
+    struct pl_buf item;       /* the last such row, without those attributes */
     struct pl_preview preview;
     uint64_t skip_count; /* rows that an earlier attempt has done */
     struct pl_loader loader;
@@ -43,11 +45,11 @@ static void warn_of_migration(const cJSON *description)
                          pl_json_get_text(last, "name", ""));
 }
 
-/* Of all that DESCRIBE says, formats need the key attributes and the declared types. */
+/* Of all that DESCRIBE says, formats need the key attributes, the ttl and the declared types. */
 static int read_description(struct importer *importer, struct pl_bytes text, struct pl_reason *why)
 {
-    static const char *const members[] = { "table",   "partition_key", "sort_key",
-                                           "indexes", "throughput",    "attributes" };
+    static const char *const members[] = { "table",      "partition_key", "sort_key", "indexes",
+                                           "throughput", "attributes",    "ttl" };
     cJSON *description = cJSON_ParseWithLength(text.data, text.len), *definition = cJSON_CreateObject();
     uint64_t created_ms, item_count;
     int rc = PL_ENOMEM;
@@ -86,24 +88,46 @@ static uint64_t put_count(const struct importer *importer)
            skipped_count;
 }
 
-static void check_index_keys(struct importer *importer, const struct pl_row *row)
+static void reject(struct pl_row *row, const char *reason)
+{
+    row->kind = PL_ROW_REJECTED;
+    row->reason = reason;
+    row->item = (struct pl_item){ 0 };
+}
+
+/* Such an item would never expire, escape its type, or be missing from an index. Typed JSON comes from a table, and is exact. */
+static void check_spelling(struct importer *importer, struct pl_row *row)
 {
     struct pl_bytes rest = row->item.bytes, name;
     struct pl_value value;
 
     while (pl_attribute_take(&rest, &name, &value)) {
-        const struct pl_key_attribute *key = pl_format_similar_index_key(importer->table, name);
+        struct pl_bytes defined = pl_format_similar_name(importer->table, name);
 
-        if (key == NULL || pl_item_find(row->item, key->name, &value))
+        if (defined.len == 0 || pl_item_find(row->item, defined, &value))
             continue;
-        if (importer->unindexed_count++ == 0)
-            (void)pl_reason_set(
-                &importer->unindexed, PL_EINVALID,
-                "%s:%" PRIu64 " has %.*s, but the key of an index is spelled %.*s. Rename the "
-                "attribute in the file, and import it again",
-                row->file, row->line, (int)name.len, name.data, (int)key->name.len, key->name.data);
+        pl_reason_set(
+            &importer->refusal, 0,
+            "the row has %.*s, but the table's definition spells it %.*s. Rename the attribute, or add "
+            "--raw to store it as it is",
+            (int)name.len, name.data, (int)defined.len, defined.data);
+        reject(row, importer->refusal.text);
         return;
     }
+}
+
+static int check_key(struct importer *importer, struct pl_row *row)
+{
+    int rc = (row->kind == PL_ROW_PUT ? pl_seen_keys_put : pl_seen_keys_delete)(
+        &importer->seen, &importer->table->keys, row->item);
+
+    if (rc != PL_EEXISTS)
+        return rc;
+    reject(
+        row,
+        "an earlier row has the same key, but other values. Use a table whose key tells them apart, or add "
+        "--duplicates last to keep the last one");
+    return 0;
 }
 
 /* The table would refuse such a value. A function may compute its index's key from any value. */
@@ -142,20 +166,29 @@ static int omit_blank_index_keys(struct importer *importer, struct pl_row *row)
     return importer->item.failed ? PL_ENOMEM : pl_item_check(pl_buf_view(&importer->item), &row->item);
 }
 
+/* A resumed import checks the rows that it skips too, because their keys may come again. */
+static int check_row(struct importer *importer, struct pl_row *row)
+{
+    const struct pl_transfer *transfer = importer->transfer;
+    int rc = 0;
+
+    if (row->kind == PL_ROW_DELETE && transfer->keeps_existing)
+        reject(row, "the row is a delete, and --if-absent changes no existing item");
+    if (row->kind == PL_ROW_PUT && row->is_plain_json && !transfer->is_raw)
+        check_spelling(importer, row);
+    if (row->kind == PL_ROW_PUT && importer->table->index_count > 0)
+        rc = omit_blank_index_keys(importer, row);
+    if (rc != 0 || row->kind == PL_ROW_REJECTED || row->is_change || transfer->keeps_last_duplicate)
+        return rc;
+    return check_key(importer, row);
+}
+
 static int row_read(void *state, const struct pl_row *read, struct pl_reason *why)
 {
     struct importer *importer = state;
     struct pl_row copy = *read, *row = &copy;
-    int rc = 0;
+    int rc = check_row(importer, row);
 
-    if (row->kind == PL_ROW_DELETE && importer->transfer->keeps_existing) {
-        row->kind = PL_ROW_REJECTED;
-        row->reason = "the row is a delete, and --if-absent changes no existing item";
-    }
-    if (row->kind == PL_ROW_PUT && importer->table->index_count > 0) {
-        check_index_keys(importer, row);
-        rc = omit_blank_index_keys(importer, row);
-    }
     if (rc != 0)
         return rc;
     if (importer->transfer->is_dry_run)
@@ -186,11 +219,20 @@ static int period_read(void *state, const struct pl_export_period *period, struc
     struct importer *importer = state;
 
     importer->period = *period;
-    if (importer->transfer->keeps_existing && !period->is_incremental)
+    if (importer->transfer->allows_any_order ||
+        (importer->transfer->keeps_existing && !period->is_incremental))
         return 0;
-    if (!importer->was_empty)
-        pl_export_order_warn_of_deletes(importer->table, period);
-    return importer->transfer->allows_any_order ? 0 : pl_export_order_check(importer->table, period, why);
+    return pl_export_order_check(importer->table, period,
+                                 importer->was_empty    ? PL_EXPORT_INTO_EMPTY
+                                 : importer->is_resumed ? PL_EXPORT_RESUMED
+                                                        : PL_EXPORT_INTO_ITEMS,
+                                 why);
+}
+
+static void left_out(void *state, const char *file, struct pl_bytes source)
+{
+    (void)file;
+    ((struct importer *)state)->lacks_pages |= source.len == 0;
 }
 
 static int read_file(struct importer *importer, struct pl_reason *why)
@@ -202,6 +244,7 @@ static int read_file(struct importer *importer, struct pl_reason *why)
                                .row = row_read,
                                .period = period_read,
                                .note = pl_progress_note,
+                               .left_out = left_out,
                                .state = importer };
 
     if (job.path != NULL && pl_folder_has(job.path, PL_BACKUP_MANIFEST) &&
@@ -253,9 +296,7 @@ static void report_replaced(const struct importer *importer)
                          " %s replaced an item with the same key, counting rows that were sent twice",
                          count, rows);
     else
-        pl_progress_note("%" PRIu64 " %s replaced an item with the same key%s", count, rows,
-                         importer->was_empty ? ". The table was empty, so check the file for repeated keys"
-                                             : "");
+        pl_progress_note("%" PRIu64 " %s replaced an item with the same key", count, rows);
 }
 
 static int tell_result(const struct importer *importer, int rc, struct pl_reason *why)
@@ -307,11 +348,12 @@ int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *d
                          " %s, such as %s. That index omits such items",
                          importer.blank_count, importer.blank_count == 1 ? "row" : "rows",
                          importer.blank.text);
-    /* This comes last, so that other messages cannot push it off the screen. */
-    if (importer.unindexed_count > 0)
-        pl_progress_note("warning: an index leaves out %" PRIu64 " %s: %s", importer.unindexed_count,
-                         importer.unindexed_count == 1 ? "row" : "rows", importer.unindexed.text);
+    if (importer.lacks_pages)
+        pl_progress_note(
+            "the file ends with a LastEvaluatedKey or NextToken, so its table may have more items. "
+            "Save the remaining pages, and import them too");
+    pl_seen_keys_deinit(&importer.seen);
     pl_buf_deinit(&importer.item);
     pl_table_unref(importer.table);
-    return rc;
+    return rc == 0 && importer.lacks_pages ? PL_TRANSFER_PARTIAL : rc;
 }

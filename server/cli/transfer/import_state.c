@@ -66,6 +66,9 @@ static uint64_t fingerprint_of(const struct pl_transfer *transfer, uint64_t tabl
     uint64_t hash = XXH3_64bits_withSeed(numbers, sizeof numbers, table_identity);
 
     hash = mix(hash, transfer->keeps_existing ? "if absent" : NULL);
+    hash = mix(hash, transfer->keeps_last_duplicate ? "last duplicate" : NULL);
+    hash = mix(hash, options->totals == PL_TOTALS_SKIP ? "no totals" : NULL);
+    hash = mix_list(hash, options->date_orders);
     hash = mix_list(mix_list(mix_list(hash, options->types), options->decimals), options->nulls);
     return mix(mix(mix(hash, transfer->table), options->source), options->encoding);
 }

@@ -7,11 +7,9 @@
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
 #include "engine/catalog/catalog.h"
-#include "engine/execute/expiry.h"
 #include "model/json/tree.h"
 #include "model/matched_words.h"
 
-#include <inttypes.h>
 #include <unistd.h>
 
 enum { SUFFIX_DIGITS = 8, STEM_MAX = PL_TABLE_NAME_MAX - (sizeof PL_CATALOG_INCOMPLETE - 1) - SUFFIX_DIGITS };
@@ -33,9 +31,9 @@ struct restore {
     struct pl_backup_reader reader;
     const struct pl_backup_table *table;
     struct pl_progress_meter meter;
-    uint64_t count, expired_count;
-    uint64_t id, created_ms; /* of the new table; the time is by the server's clock */
-    char *late_indexes;      /* the patch that adds the indexes after the items, or NULL */
+    uint64_t count;
+    uint64_t id;        /* of the new table */
+    char *late_indexes; /* the patch that adds the indexes after the items, or NULL */
     bool has_refused_item, has_duplicates, leaves_backfill;
     char staging[PL_TABLE_NAME_MAX + 1]; /* the table's name while it is filled */
     struct pl_reason *why;
@@ -109,14 +107,13 @@ static int describe(struct restore *restore, const char *name, cJSON **out)
     return *out == NULL ? PL_ENOMEM : 0;
 }
 
-/* Sets `id` and `created_ms`. */
+/* Sets `id`. */
 static int identify(struct restore *restore, const char *name)
 {
     cJSON *description = NULL;
     int rc = describe(restore, name, &description);
 
     (void)pl_manifest_count(description, "id", &restore->id);
-    (void)pl_manifest_count(description, "created_ms", &restore->created_ms);
     cJSON_Delete(description);
     return rc;
 }
@@ -195,15 +192,10 @@ static int put_items(struct restore *restore)
     int rc = 0;
 
     restore->meter = pl_progress_begin("restored", restore->table->item_count);
-    restore->count = restore->expired_count = 0;
-    /* Only a catalog gives a table this id, and without one no item counts as expired. */
-    restore->table->definition->expiry_id = restore->table->definition->ttl_attribute.len > 0;
+    restore->count = 0;
     while (rc == 0 && (rc = pl_backup_reader_next_item(&restore->reader, restore->table->id, &row.item,
-                                                       restore->why)) == 1) {
-        restore->expired_count +=
-            pl_expiry_is_due(restore->table->definition, row.item, (int64_t)restore->created_ms);
+                                                       restore->why)) == 1)
         rc = pl_loader_add(&loader, &row, restore->why);
-    }
     if (rc == 0)
         rc = pl_loader_flush(&loader, restore->why);
     pl_loader_deinit(&loader);
@@ -347,8 +339,9 @@ static int restore_table(struct restore *restore)
     if (cJSON_HasObjectItem(definition, "regions"))
         pl_progress_note("left out, so that old items reach no other region: regions");
     pl_table_delete_fields(definition, PL_TABLE_FIELD_NOT_RESTORED);
-    if (restore->transfer->omits_ttl)
-        cJSON_DeleteItemFromObject(definition, "ttl");
+    if (cJSON_HasObjectItem(definition, "ttl"))
+        pl_progress_note("left out, so that expired items stay: ttl. ALTER sets it again");
+    cJSON_DeleteItemFromObject(definition, "ttl");
     if (cJSON_AddStringToObject(definition, "table", restore->transfer->new_name) != NULL)
         complete = cJSON_PrintUnformatted(definition);
     remove_settings(definition);
@@ -365,20 +358,6 @@ static int restore_table(struct restore *restore)
 
 /* ---- afterwards ------------------------------------------------------------------------------------- */
 
-static void warn_of_expiry(const struct restore *restore)
-{
-    if (restore->transfer->omits_ttl || restore->table->definition->ttl_attribute.len == 0)
-        return;
-    if (restore->expired_count == 0)
-        pl_progress_note(
-            "the table keeps its ttl, so its items are deleted when they expire; --no-ttl prevents that");
-    else
-        pl_progress_note("warning: the table keeps its ttl, so the server deletes %" PRIu64
-                         " expired %s at once. "
-                         "To keep expired items, restore again with --no-ttl",
-                         restore->expired_count, restore->expired_count == 1 ? "item" : "items");
-}
-
 static void report_result(const struct restore *restore)
 {
     pl_progress_end(&restore->meter, restore->count, "to", restore->transfer->new_name);
@@ -389,7 +368,6 @@ static void report_result(const struct restore *restore)
         pl_progress_note(
             "warning: the indexes cannot be read until a server has backfilled them: see DESCRIBE %s",
             restore->transfer->new_name);
-    warn_of_expiry(restore);
 }
 
 int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_database *db,

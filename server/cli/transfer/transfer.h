@@ -16,9 +16,9 @@ struct pl_transfer {
     int64_t at_ms; /* of --at */
     enum pl_format format;
     bool is_dry_run, is_raw, allows_any_order;
-    bool keeps_existing; /* --if-absent */
-    bool omits_ttl;      /* --no-ttl */
-    bool is_trial;       /* the restored directory will not be served, so it needs no advice */
+    bool keeps_existing;       /* --if-absent */
+    bool keeps_last_duplicate; /* --duplicates last */
+    bool is_trial;             /* the restored directory will not be served, so it needs no advice */
     struct pl_read_options read_options;
 };
 
@@ -27,12 +27,15 @@ enum { PL_TRANSFER_LATEST = -1 };
 /** The value of --at: "latest", an age such as "10m", or an ISO 8601 time. Returns NULL, or an error message. */
 const char *pl_transfer_read_time(const char *text, int64_t *at_ms);
 
-/* Each reports its progress and its result (progress.h). The caller prints a failure. */
+/** A command has written its result, but that lacks data. The command has printed the cause. */
+enum { PL_TRANSFER_PARTIAL = 1 };
+
+/* Each reports its progress and its result (progress.h), and returns 0, PL_TRANSFER_PARTIAL, or a failure that the caller prints. */
 int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
 int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
 int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
-/** Opens the directory itself. `is_partial`: the backup was made, but damage was left out. */
-int pl_transfer_salvage(const struct pl_transfer *transfer, bool *is_partial, struct pl_reason *why);
+/** Opens the directory itself. */
+int pl_transfer_salvage(const struct pl_transfer *transfer, struct pl_reason *why);
 int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_database *db,
                               struct pl_reason *why);
 int pl_transfer_restore_time(const struct pl_transfer *transfer, struct pl_database *db,

@@ -155,7 +155,7 @@ describe("an archive in a folder #direct", function()
       local timelines = store:timelines()
       assert.are.equal(2, #timelines)
       refuses_restore("", "choose one with --timeline")
-      store:fails("archive prune", "", "choose one with --timeline")
+      store:fails("archive prune", "--keep-days 14", "choose one with --timeline")
       expect_latest("--timeline " .. timelines[timelines[1].name == old and 2 or 1].name)
       assert.are.equal(old_items, store:restored("Things", "--timeline " .. old))
     end
@@ -395,10 +395,10 @@ describe("an archive in a folder #direct", function()
       once "--new-base"
       times[id] = store:timelines()[1].windows[1][2]
     end
-    store:run("archive prune", "", "deleted 0 commits")
+    store:run("archive prune", "--keep-days 14", "deleted 0 commits")
     local last = object(store:timelines()[1].last)
     at:run("touch -d '1 year ago' archive/*/* && touch " .. last)
-    store:run("archive prune", "", "deleted 0 commits")
+    store:run("archive prune", "--keep-days 14", "deleted 0 commits")
     at:run("touch archive/*/* && touch -d '1 hour ago' " .. last)
     store:run("archive prune", "--keep-days 0", "deleted 0 commits")
 
@@ -443,7 +443,7 @@ describe("an archive in a folder #direct", function()
     at:ask "NODE CONFIRM CLOCK"
     put(3)
     once()
-    assert.matches("kept older commits: .*deleted 0 commits", store:run "archive prune")
+    assert.matches("kept older commits: .*deleted 0 commits", store:run("archive prune", "--keep-days 14"))
     assert.not_matches("kept older", store:run("archive prune", "--keep-days 1"))
     assert.are.equal(2, store:timelines()[1].bases)
   end)
@@ -527,6 +527,7 @@ describe("an archive in a folder #direct", function()
       ["archive list a b --unencrypted"] = "expected run, list, verify or prune",
       ["archive list a --unencrypted --once"] = "list has no flag --once",
       ["archive run a --unencrypted --interval 5"] = "expected a duration",
+      ["archive prune a --unencrypted"] = "give it the same --keep-days",
       ["archive prune a --unencrypted --keep-days -1"] = "expected a number of days",
       ["restore a --unencrypted"] = "expected ARCHIVE DATA",
       ["restore a b --unencrypted --at 5m --commit 1"] = "either --at or --commit",

@@ -78,7 +78,7 @@ describe("a backup", function()
     at:expect(2, "perilune restore $AT b new", "expected FOLDER DATA without flags")
     at:run("perilune restore $AT --table Things --as Again b", "restored 300 items")
     local function settings(name) return assert(at:ask("DESCRIBE " .. name):match '"partition_key".-"id"') end
-    assert.are.equal(settings "Things", settings "Again")
+    assert.are.equal((settings "Things":gsub('"ttl":"T",', "")), settings "Again")
     assert.are.equal(at:items "Things", at:items "Again")
     at:run("perilune restore $AT --table Messages --as Old b", "only a Lua module can define it: the index ByUser")
     assert.are.equal(at:items "Messages", at:items "Old")
@@ -335,8 +335,8 @@ describe("a cluster #direct", function()
     local follower = leader == "n2" and "n3" or "n2"
     at:write_rows("old", 10000, ("o"):rep(100))
     at:write_rows("rows", 10000, "new")
-    at:run(("{ cat old; kill -KILL %d; cat rows; } | perilune import --connect %s Things"):format(nodes[leader].pid,
-      nodes[follower].address), "imported 20000 items")
+    at:run(("{ cat old; kill -KILL %d; cat rows; } | perilune import --duplicates last --connect %s Things")
+      :format(nodes[leader].pid, nodes[follower].address), "imported 20000 items")
     cluster.kill(leader)
     local SAME = " Things | sort | cmp - <(sort rows)"
     for name, node in pairs(nodes) do
@@ -349,7 +349,7 @@ describe("a cluster #direct", function()
     cluster.stop(follower)
     local member = server.quote(folder .. "/" .. follower)
     at:fails("perilune import Things rows --data " .. member, "write through a running node")
-    at:run("perilune backup rest --data " .. member)
+    at:expect(3, "perilune backup rest --data " .. member, "writes may be missing")
     for _, backup in ipairs { follower, "rest" } do
       at:run(("rm -rf new && perilune restore %s new && perilune check new"):format(backup), '"format":4')
       at:run("perilune export --data new" .. SAME)

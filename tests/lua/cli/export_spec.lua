@@ -7,7 +7,8 @@ local SEED = tonumber(os.getenv "PL_SEED") or os.time()
 local FORMATS = { "json", "dynamodb-json", "csv", "s3" }
 local TEXTS = { "", " ", "a", "007", "12", "1,5", "1.234", "true", "null", "01/02/2026", '"', ",", ";", "\t", "\n",
   "\r\n", "\r", "\0", "\\", "ü€🌙", "\u{FEFF}", "$set", "Item", "x:N", "=1+1", "-5", "+", "@a", "'", "'=", "NA", "\\N",
-  "P", "R", "P:S", "x:S:escaped", "x (N)", '[{"S":"a"}]', "[]", "oid", "\u{FF}" }
+  "P", "R", "P:S", "x:S:escaped", "x (N)", '[{"S":"a"}]', "[]", "oid", "\u{FF}",
+  "Total", "sum:", "2026/01/31", "31 Jan 2026", "2026-01-31", "13-11-0042", "1.10", "--" }
 local NUMBERS = { "0", "-1", "1.234", "0.5", "1e125", "-1e-130", ("9"):rep(38), "12345678901234567890.123456789" }
 
 local function text() return chance.one_of(TEXTS) .. (chance.percent(30) and chance.one_of(TEXTS) or "") end
@@ -100,6 +101,38 @@ describe("perilune export", function()
       assert.are.same(original, contents("Back" .. p))
     end)
   end
+
+  -- In a few rows, a column often has only one kind of cell, and any row may be the last.
+  it(("and import keep small random tables in each format, PL_SEED=%d"):format(SEED), function()
+    local definition = ' {"partition_key":"P:S","indexes":{"ByDay":{"partition_key":"Day:S"}}}'
+    local KEYS = { "Total", "sum", "Totals:", "13/01/2026", "2026/01/31", "P", "1", "--", " ", "'Total" }
+    math.randomseed(SEED)
+    for round = 1, os.getenv "PL_QUICK" and 6 or 40 do
+      local name, requests = "Small" .. round, {}
+      for i = 1, math.random(3) do
+        requests[i] = ("PUT %s %s"):format(name, json.members({ P = json.quote(chance.one_of(KEYS)),
+          Day = json.quote(chance.one_of(KEYS)), N = chance.one_of { "1.234", "-20.125", "20", "0.5", "1234.567" },
+          S = json.quote(chance.one_of(TEXTS)), V = chance.percent(50) and any() or nil }, tostring))
+      end
+      at:ask("CREATE " .. name .. definition .. "\n" .. table.concat(requests, "\n"))
+      local original = at:items(name)
+      for _, file in ipairs { ".jsonl", ".csv", ".tsv", ".typed --format dynamodb-json", ".s3 --format s3" } do
+        at:run(("perilune export $AT %s %s%s"):format(name, name, file))
+        at:ask("CREATE Again" .. definition)
+        at:run(("perilune import $AT Again %s%s"):format(name, file:match "%S+"))
+        assert.are.equal(original, at:items "Again", file)
+        at:ask "DROP Again"
+      end
+      at:ask("DROP " .. name)
+    end
+  end)
+
+  it("writes nothing that an import would find ambiguous", function()
+    at:ask 'CREATE Sums {"partition_key":"Id:S"}\nPUT Sums {"Id":"sum","V":1.234}\nPUT Sums {"Id":"total","V":20}'
+    assert.are.equal("'sum\t1.2340\n'total\t20\nId:S:escaped\tV\n",
+      at:run "perilune export $AT Sums sums.tsv 2>/dev/null && LC_ALL=C sort sums.tsv")
+    at:run("perilune import $AT Sums sums.tsv", "2 rows replaced")
+  end)
 
   it("keeps an empty table in each format", function()
     at:ask 'CREATE Empty {"partition_key":"Id:N"}'

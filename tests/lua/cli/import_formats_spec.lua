@@ -18,7 +18,8 @@ describe("perilune import", function()
       (text:gsub("<(%a)>", { a = A, b = B, A = '{"Id":{"S":"a"},"V":{"N":"1.5"}}', B = '{"Id":{"S":"b"}}' })))
   end
 
-  --- A case has the file, and optionally `items`, what the import `says`, and a `flag` that it must ask for.
+  --- A case has the file, and optionally `items`, what the import `says`, its exit `code`, a `flag` that it must ask for,
+  -- and other `flags`.
   local function reads(cases)
     for what, case in pairs(cases) do
       it("reads " .. what, function()
@@ -27,8 +28,8 @@ describe("perilune import", function()
           at:fails(IMPORT, case.flag:match "%S+")
           assert.are.equal("", at:items "Birds")
         end
-        at:run((case.through and case.through .. " <in | perilune import $AT Birds " or IMPORT) .. (case.flag or ""),
-          case.says)
+        at:expect(case.code or 0, (case.through and case.through .. " <in | perilune import $AT Birds " or IMPORT) ..
+          (case.flag or case.flags or ""), case.says)
         assert.are.equal(case.items or BOTH, at:items "Birds")
       end)
     end
@@ -41,12 +42,12 @@ describe("perilune import", function()
     ["an array"] = { "[<a>,<b>]" },
     ["an empty array"] = { " [\n]", items = "" },
     ["an indented array in UTF-16 with CR LF"] = { "[<A>,<B>]",
-      through = [[(jq . | sed 's/$/\r/' | iconv -t UTF-16 | gzip)]] },
+      through = [[(jq . | sed 's/$/\r/' | iconv -t UTF-16 | gzip)]], flags = "--encoding UTF-16" },
     ["pretty-printed objects"] = { "<a><b>", through = "jq ." },
     ["objects without a separator"] = { "<a><b>" },
     ["typed lines"] = { '{"Item":<A>}\n<B>' },
     ["pages of a Scan"] = { '{"Count":1,"Items":[<A>],"LastEvaluatedKey":<B>}\n{"Items":[]}\n{"Items":[<B>]}' },
-    ["an incomplete Query"] = { '{"Items":[<a>,<b>],"LastEvaluatedKey":<b>}', says = "may have more items" },
+    ["an incomplete Query"] = { '{"Items":[<a>,<b>],"LastEvaluatedKey":<b>}', says = "may have more items", code = 3 },
     ["an array beside other members"] = { '{"total":2,"tags":["]"],"data":[<a>,<b>]}', says = "skipped tags" },
     ["an item that has a list named Items"] = { '{"Items":[<b>],"Id":"a"}',
       items = '{"Id":"a","Items":[{"Id":"b"}]}' },
@@ -67,6 +68,12 @@ describe("perilune import", function()
     ["CSV of pandas"] = { ",Id,V\n0,a,1.5\n1,b,\n", says = "skipped the row numbers" },
     ["CSV of R"] = { '"","Id","V"\n"1","a",1.5\n"2","b",NA\n', says = "NA is read as a missing value" },
     ["row names"] = { ",Id\nwren,a\n", items = '{"Id":"a","RowName":"wren"}' },
+    ["IDs in a column without a name"] = { ",Id\n1,a\n3,b\n",
+      items = '{"Id":"a","RowName":1}\n{"Id":"b","RowName":3}' },
+    ["totals"] = { ",Id,V\n0,a,1.5\nSubtotal,,1.5\n1,b,\nTotal:,,n/a\n", flag = "--totals skip", says = "2 rows of totals" },
+    ["an item that looks like totals"] = { "Id,V\na,1.5\nSum,\n", flag = "--totals keep", items = '{"Id":"Sum"}\n' .. A },
+    ["such an item before others"] = { "Id,V\na,1.5\nSum,\nb,\n", items = '{"Id":"Sum"}\n' .. BOTH },
+    ["such an item alone"] = { "Id\nTotal\n", items = '{"Id":"Total"}' },
     ["an SQL dump"] = { "Id\tV\na\t1.5\nb\t\\N\n" .. ("b\tNULL\n"):rep(20) },
     ["NA among text"] = { "Id,V\na,NA\n", items = '{"Id":"a","V":"NA"}', says = "--null 'NA'" },
     ["another word for nothing"] = { "Id,V\na,1.5\nb,?\n", flag = "--null '?'" },
@@ -77,8 +84,8 @@ describe("perilune import", function()
     ["the console's header in another case and with spaces"] = { '" id (s) ",V (n)\na,1.5\n', items = A },
     ["the newer console's CSV"] = { '"Id","V"\n"a","{""k"":{""BOOL"":true}}"\n"b","{}"\n',
       items = '{"Id":"a","V":{"k":true}}\n{"Id":"b","V":{}}' },
-    ["typed JSON among text"] = { '"Id","V"\na,"[{""S"":""x""}]"\na,x\n', flag = "--type V:S",
-      items = '{"Id":"a","V":"x"}' },
+    ["typed JSON among text"] = { '"Id","V"\na,"[{""S"":""x""}]"\nb,x\n', flag = "--type V:S",
+      items = '{"Id":"a","V":"[{\\"S\\":\\"x\\"}]"}\n{"Id":"b","V":"x"}' },
     ["an export of an earlier release"] = { 'Id,F (N),MM:SS,V:S\na,1,"[{""S"":""x""}]",\'=1\n',
       items = [[{"F (N)":1,"Id":"a","MM:SS":"[{\"S\":\"x\"}]","V":"'=1"}]] },
     ["rare numbers among NULL in an earlier export"] = { "Id,U,V\n" .. ("b,,NULL\n"):rep(10) .. "a,,1.5\n",
@@ -95,12 +102,13 @@ describe("perilune import", function()
     ["stray quotes"] = { 'Id\tV\na\t"x\nb\ty"\n', flag = "--quotes none",
       items = '{"Id":"a","V":"\\"x"}\n{"Id":"b","V":"y\\""}' },
     ["intended quotes"] = { 'Id|V\na|"x\nb|y"\n', flag = "--quotes csv", items = '{"Id":"a","V":"x\\nb|y"}' },
-    ["one comma between digits"] = { 'Id,V\na,3\na,"1,5"\n', flag = "--type V:S", items = '{"Id":"a","V":"1,5"}' },
-    ["a column of decimal commas"] = { 'Id,V\na,"2,25"\na,"1,5"\n', items = A },
+    ["one comma between digits"] = { 'Id,V\na,3\nb,"1,5"\n', flag = "--type V:S",
+      items = '{"Id":"a","V":"3"}\n{"Id":"b","V":"1,5"}' },
+    ["a column of decimal commas"] = { 'Id,V\nb,"2,25"\na,"1,5"\n', items = A .. '\n{"Id":"b","V":2.25}' },
     ["coordinates beside prices"] = { "Id;Lat;V\na;52.518;1,5\n", flag = "--decimal Lat:point",
       items = '{"Id":"a","Lat":52.518,"V":1.5}' },
     ["more CSV from a pipe than one buffer holds"] = { "Id,V\na,1.5\n" .. (" "):rep(200000) .. "\nb,",
-      through = "iconv -t UTF-16" },
+      through = "iconv -t UTF-16", flags = "--encoding UTF-16" },
   }
 
   describe("reads the same items, or names the cause, however a file is saved:", function()
@@ -109,7 +117,7 @@ describe("perilune import", function()
     -- A command that rewrites the file, the flags that it needs, and the error if a JSON file then has to fail.
     local SAVED = {
       { [[sed '1s/^/\xEF\xBB\xBF/; s/$/\r/']] },
-      { [[tr '\n' '\r' | iconv -f UTF-8 -t UTF-16]] },
+      { [[tr '\n' '\r' | iconv -f UTF-8 -t UTF-16]], flags = "--encoding UTF-16" },
       { "iconv -f UTF-8 -t CP1252", flags = "--encoding windows-1252" },
       { "sed s/Id/ID/", json = "the row has ID, but the table's key is spelled Id" },
       { "sed '1i Seen in May'", json = "does not begin with a JSON object" },
@@ -192,6 +200,13 @@ describe("perilune import", function()
     assert.are.equal(BOTH, at:items "Birds")
   end)
 
+  it("keeps the row names of rejected rows that are fed back", function()
+    write ",Id\n7,a\n1,\n"
+    at:fails(IMPORT, "1 row was rejected")
+    at:run "jq -rs '.[0].header, .[].row' in.rejected | sed 2s/$/b/ | perilune import $AT Birds"
+    assert.are.equal('{"Id":"a","RowName":7}\n{"Id":"b","RowName":1}', at:items "Birds")
+  end)
+
   it("gives rejected rows the types of the whole file when they are fed back", function()
     for _, text in ipairs { 'Id;Zip;V"\na;01067;1\n;80331;NA\n', '"Id", "Zip", "V"""\na, 01067, 1\n, 80331, NA\n' } do
       write(text)
@@ -232,6 +247,7 @@ describe("perilune import", function()
     for flags, sentence in pairs {
       ["--format json --delimiter ';'"] = "--delimiter, --decimal, --dates and --type apply only to CSV",
       ["--format json --quotes none"] = "--null, --header and --quotes apply only to CSV",
+      ["--format json --totals skip"] = "--totals applies only to CSV",
       ["--format csv --header 0"] = "expected a line number after --header",
       ["--format csv --delimiter ab"] = "expected one ASCII character, or tab, after --delimiter",
     } do
@@ -275,15 +291,23 @@ describe("perilune import", function()
   end)
 
   -- A cache refuses BACKUP, which export uses.
-  it("finds an index key in any letter case in CSV, and warns of it in JSON #uncached", function()
-    at:ask 'DROP Birds\nCREATE Birds {"partition_key":"Id:S","indexes":{"ByRing":{"partition_key":"Ring:S"}}}'
-    write "id,RING\na,7\n"
-    at:run(IMPORT, "column RING is stored as Ring")
-    assert.are.equal('{"Id":"a","Ring":"7"}', at:items "Birds/ByRing")
-    write '{"Id":"a","ring":"y"}\n{"Id":"a","ring":"x"}'
-    assert.matches("\nwarning: an index leaves out 2 rows: in:1 has ring, [^\n]* spelled Ring. Rename [^\n]*\n$",
-      at:run(IMPORT))
-    at:run "perilune export $AT Birds out.csv && perilune import $AT Birds out.csv"
-    assert.are.equal('{"Id":"a","ring":"x"}', at:items "Birds")
+  it("respells the names of the definition in CSV, and rejects them in plain JSON #uncached", function()
+    at:ask('DROP Birds\nCREATE Birds {"partition_key":"Id:S","ttl":"Until","attributes":{"Zip":"S?"},' ..
+      '"indexes":{"ByRing":{"partition_key":"Ring:S"}}}')
+    write "id,RING,until,zip\na,7,4000000000,12345\n"
+    for _, flags in ipairs { "", "--type until:N", "--type Until:N" } do
+      at:run(IMPORT .. flags, "column RING is stored as Ring")
+      assert.are.equal('{"Id":"a","Ring":"7","Until":4000000000,"Zip":"12345"}', at:items "Birds/ByRing")
+    end
+    write '{"Id":"a","ring":"x","until":1}\n{"Id":"b","UNTIL":1}\n{"Id":"c","zip":1}\n{"Id":"d","Zip":"1","zip":1}'
+    assert.matches("in:1: the row has ring, [^\n]* spells it Ring.*in:2: .*Until.*in:3: .*Zip",
+      at:fails(IMPORT, "3 rows were rejected"))
+    at:run(IMPORT .. "--raw")
+    local items = at:items "Birds"
+    assert.matches('^{"Id":"a","ring":"x","until":1}', items)
+    for _, format in ipairs { "csv", "dynamodb-json" } do
+      at:run(("perilune export $AT --format %s Birds out && perilune import $AT Birds out"):format(format))
+      assert.are.equal(items, at:items "Birds")
+    end
   end)
 end)

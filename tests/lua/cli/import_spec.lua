@@ -26,9 +26,9 @@ describe("perilune import", function()
       ["as it is"] = { PLAIN },
       ["with a byte-order mark and CR LF"] = { "\u{FEFF}" .. PLAIN:gsub("\n", "\r\n") },
       ["with CR, and none at the end"] = { PLAIN:gsub("\n", "\r"):sub(1, -2) },
-      ["in UTF-16"] = { PLAIN, "iconv -f UTF-8 -t UTF-16" },
-      ["in UTF-16 without a mark"] = { PLAIN, "iconv -f UTF-8 -t UTF-16BE" },
-      ["in UTF-32"] = { PLAIN, "iconv -f UTF-8 -t UTF-32" },
+      ["in UTF-16"] = { PLAIN, "iconv -f UTF-8 -t UTF-16", "--encoding UTF-16" },
+      ["in UTF-16 without a mark"] = { PLAIN, "iconv -f UTF-8 -t UTF-16BE", "--encoding UTF-16BE" },
+      ["in UTF-32"] = { PLAIN, "iconv -f UTF-8 -t UTF-32", "--encoding UTF-32" },
       ["in a named encoding"] = { PLAIN, "iconv -f UTF-8 -t CP1252", "--encoding windows-1252" },
       ["with the key in capitals"] = { PLAIN, "sed s/Id/ID/" },
       ["in gzip"] = { PLAIN, "gzip" },
@@ -64,6 +64,15 @@ describe("perilune import", function()
     { "01/02/2026", "03/04/2026", '"2026-02-01" "2026-04-03"', "--dates dmy" },
     { "01/02/2026", "03/04/2026", '"2026-01-02" "2026-03-04"', "--dates mdy" },
     { "31/01/2026", "01/31/2026", '"31/01/2026" "01/31/2026"', "--dates text" },
+    { "2026/01/31", "2026.02.03", '"2026-01-31" "2026-02-03"' },
+    { "31 Jan 2026", "3-FEB-2026", '"2026-01-31" "2026-02-03"' },
+    { "September 30, 2199", "1. Sept. 1900", '"2199-09-30" "1900-09-01"' },
+    { "2026-01-31", "2026-2-3", '"2026-01-31" "2026-02-03"' },
+    { "2026-01-31", "02/03/2026", '"2026-01-31" "2026-02-03"', "--dates mdy" },
+    { "2026-01-31", "soon", '"2026-01-31" "soon"' },
+    { "2026.1.3", "2025.2.1", '"2026.1.3" "2025.2.1"' },
+    { "30 Feb 2026", "1 Ma 2026", '"30 Feb 2026" "1 Ma 2026"' },
+    { "13-12-2200", "13-11-1899", '"13-12-2200" "13-11-1899"' },
     { "1.234", "5", "1.234 5", "--decimal point" },
     { "1,234", "1.234", "1.234 1234", "--decimal comma" },
     { "1.200.300.400", "5", "1200300400 5" },
@@ -97,9 +106,71 @@ describe("perilune import", function()
   it("takes 1.1 and 1.10 for numbers beside 1.05, or if their type is declared", function()
     at:write("in", "Id,V\n1,1.1\n2,1.10\n3,1.05\n")
     at:run(CSV, "V:N")
-    at:write("in", "Id\n1.1\n1.10\n")
+    at:write("in", "Id,V\n1.1,a\n1.10,b\n")
     at:fails(CSV, "Add --type 'Id:N', or use a table in which this key is a string")
-    at:run(CSV .. "--type Id:N", "1 row replaced")
+    at:fails(CSV .. "--type Id:N", "in:3: an earlier row has the same key")
+  end)
+
+  it("converts dates of any year if their order is given", function()
+    at:write("in", "Id,V\n1,31/01/2026\n2,01/02/2026\n3,31/12/9999\n")
+    at:fails(CSV, "dates or text?")
+    at:run(CSV .. "--dates dmy")
+    assert.matches('"2026%-01%-31".*"2026%-02%-01".*"9999%-12%-31"', at:items "Things")
+  end)
+
+  it("rewrites the dates in a key of a table or index only if a flag names the column", function()
+    at:ask 'DROP Things\nCREATE Things {"partition_key":"Id:S","indexes":{"ByDay":{"partition_key":"Day:S"}}}'
+    at:write("in", "Id,Day,V\n13/01/2026,2026/01/14,15/01/2026\n")
+    for _, flags in ipairs { "", "--dates dmy" } do
+      assert.matches("column Id has.*column Day has", at:fails(CSV .. flags, "--dates 'Id:dmy'"))
+    end
+    at:fails(CSV .. "--dates Id:ymd", "expected a column of the file, a colon, and dmy, mdy or text")
+    assert.are.equal("", at:items "Things")
+    at:run(CSV .. "--type Id:S --dates Day:dmy")
+    at:run(CSV .. "--dates Id:dmy --dates Day:text")
+    at:run "printf 'Id,Day\\n2026-02-01,10-12-3456\\n' | perilune import $AT Things"
+    assert.are.equal('{"Day":"10-12-3456","Id":"2026-02-01"}\n' ..
+      '{"Day":"2026-01-14","Id":"13/01/2026","V":"2026-01-15"}\n' ..
+      '{"Day":"2026/01/14","Id":"2026-01-13","V":"2026-01-15"}', at:items "Things")
+  end)
+
+  describe("of rows with the same key", function()
+    it("rejects a later one that differs, also in a dry run", function()
+      at:write("in", '{"Id":1,"V":1}\n{"Id":2}\n{"Id":1.0,"V":2}\n{"V":{"N":"1"},"Id":{"N":"1"}}')
+      at:fails(IMPORT .. "--dry-run", "1 row would be rejected")
+      at:fails(IMPORT, "1 row was rejected")
+      assert.matches("^3: an earlier row has the same key[^\n]*%-%-duplicates last[^\n]*\n$", rejected())
+      assert.are.equal('{"Id":1,"V":1}\n{"Id":2}', at:items "Things")
+      at:run "head -3 in | perilune import $AT --duplicates last Things"
+      assert.are.equal('{"Id":1,"V":2}\n{"Id":2}', at:items "Things")
+      at:expect(2, IMPORT .. "--duplicates last --if-absent", "keeps the first row")
+    end)
+
+    it("takes changes in their order, and any row after a delete", function()
+      local change = '{"Metadata":{"WriteTimestampMicros":{"N":"1"}},"Keys":{"Id":{"N":"1"}},' ..
+        '"NewImage":{"Id":{"N":"1"},"V":{"N":"%d"}}}\n'
+      at:write("in", change:format(1) .. change:format(2) ..
+        '{"Id":2,"V":1}\n{"DeleteRequest":{"Key":{"Id":2}}}\n{"Id":2,"V":2}')
+      at:run(IMPORT)
+      assert.are.equal('{"Id":1,"V":2}\n{"Id":2,"V":2}', at:items "Things")
+    end)
+
+    it("tells apart keys whose parts are split differently", function()
+      at:ask 'DROP Things\nCREATE Things {"partition_key":"Id:S","sort_key":"No:S"}'
+      at:write("in", "Id,No\nab,c\na,bc\nab,d\n")
+      at:run(IMPORT, "imported 3 items")
+    end)
+
+    -- So many keys are kept in a temporary file, if there is a folder for one.
+    for count, tag in pairs { [5000] = "", [1600000] = " #long" } do
+      it(("remembers %d keys%s"):format(count, tag), function()
+        at:write_rows("in", count, "v")
+        at:run [[head -3 in | tr v w >in.more; cat in.more >>in]]
+        for _, folder in ipairs { ".", "none" } do
+          at:fails(("TMPDIR=%s %s --dry-run"):format(folder, IMPORT), "3 rows would be rejected")
+        end
+      end)
+    end
   end)
 
   it("refuses a file that it cannot read as a whole, and imports nothing", function()
@@ -108,15 +179,16 @@ describe("perilune import", function()
       { CSV, "1,no header\r\n", "The file begins with: 1,no header\n" },
       { CSV, "Id,V,V\n1,2,3\n", "in:1: the header has the column V twice" },
       { CSV, 'Id,V\n1,a\n2,"b\n3,c\n', "in:3: a quote is opened and never closed" },
-      { CSV, "Id,V\n1,a\n2,\xE9\n", "in:3: the text is not UTF-8: name its encoding" },
+      { CSV, "Id,V\n1,a\n2,\xE9\n", "in:3: the file is not UTF-8" },
       { CSV, "Id;V\n1;1.5\n2;1,5\n", "which is the decimal mark?" },
       { CSV, "Id,V\n1,31.1.2026\n2,1.2.2026\n3,soon\n", "dates or text?" },
       { CSV, 'Id,V,W\n1,1.234,"1,2"\n', "which is the decimal mark?" },
       { CSV, "PK\3\4", "save it as CSV" },
-      { CSV, "\xFF\xFEI\0d", "is not valid UTF-16LE" },
+      { CSV, "\xFF\xFEI\0d\0\n\0", "such as --encoding UTF-16 or --encoding windows-1252" },
+      { IMPORT, '{\0"\0I\0d\0"\0:\0001\0}\0', "in:1: the file is not UTF-8" },
+      { CSV .. "--encoding UTF-16", "\xFF\xFEI\0d", "is not valid UTF-16" },
       { CSV .. "--type W:N", "Id,V\n1,2\n", "--type W:N: expected a column of the file" },
       { CSV .. "--encoding none", "Id\n1\n", "there is no encoding none" },
-      { CSV .. "--encoding latin1", "Id,V\n" .. ("1,a\n"):rep(20000) .. "2,Zoë\n", "in looks like UTF-8" },
       { IMPORT .. "--format json", "Id,V\n1,2\n", "add --format csv" },
       { IMPORT .. "--format json", '{"Item":{"Id":{"N":"1"}}}', "add --format dynamodb-json" },
       { IMPORT, "$ion_1_0 {Item:{Id:1.}}", "Amazon Ion" },
@@ -150,8 +222,8 @@ describe("perilune import", function()
 
   it("rejects JSON lines in their order, whoever refuses them; the last row of a key wins", function()
     at:write("in", '{"Id":1,"V":1}\n\n{"V":2}\n{"Id":3} RETURN ALL_OLD\n{"Id":4,"V":"\xFF"}\n{"Id":1,"V":5}')
-    at:fails(IMPORT, "3 rows were rejected")
-    assert.matches("^3: [^\n]*key[^\n]*\n4: [^\n]*expected[^\n]*\n5: the row is not UTF%-8[^\n]*\n$", rejected())
+    at:fails(IMPORT .. "--duplicates last", "3 rows were rejected")
+    assert.matches("^3: [^\n]*key[^\n]*\n4: [^\n]*expected[^\n]*\n5: the file is not UTF%-8[^\n]*\n$", rejected())
     assert.are.equal('{"Id":1,"V":5}', at:items "Things")
   end)
 
@@ -167,14 +239,12 @@ describe("perilune import", function()
     at:fails(IMPORT .. "--rejected Things.rejected", "are now in Things.rejected.2")
   end)
 
-  it("notices rejected rows that are fed back as they are, or with the encoding of their source", function()
+  it("notices rejected rows that are fed back as they are, and saves them in UTF-8", function()
     at:write("in", "Id;V\nx1;Zo\xEB\n")
     assert.does_not.match("warning", at:fails(IMPORT .. "--encoding latin1", "1 row was rejected"))
     at:fails("perilune import $AT Things in.rejected", "in.rejected is a list of rejected rows")
     local again = "jq -rs '.[0].header // empty, .[].row' in.rejected | tr -d x | perilune import $AT Things "
-    at:fails(again .. "--encoding latin1", "standard input looks like UTF-8")
-    assert.are.equal("", at:items "Things")
-    assert.does_not.match("warning", at:run(again .. "--encoding utf-8"))
+    at:run(again)
     assert.are.equal('{"Id":1,"V":"Zoë"}', at:items "Things")
   end)
 
@@ -182,7 +252,7 @@ describe("perilune import", function()
     at:ask 'ALTER Things {"throughput":{"read":1,"write":200}}'
     at:write_rows("in", 300, "v")
     at:run("head -7 in | cat in - | perilune import $AT Things",
-      "\n7 rows replaced an item with the same key. The table was empty")
+      "\n7 rows replaced an item with the same key")
   end)
 
   it("relies on PUT ... COUNT to tell whether an item was replaced", function()
@@ -279,7 +349,9 @@ perilune import: 1 row would be rejected
         change:format(4, ',"NewImage":{"Id":{"N":"4"}}'),
       } })
       at:fails(IMPORT, "holds 2 exports")
-      at:run("perilune import $AT --format s3 Things in/*/02-b/manifest-summary.json", "and deleted 2")
+      local changes = "perilune import $AT --format s3 Things in/*/02-b/manifest-summary.json"
+      at:fails(changes, "cannot check the order")
+      at:run(changes .. " --any-order", "and deleted 2")
       assert.are.equal('{"Id":1,"V":null}\n{"Id":4}', at:items "Things")
     end)
 
@@ -294,13 +366,16 @@ perilune import: 1 row would be rejected
         write_export(day, day == 1 and "FULL_EXPORT" or "INCREMENTAL_EXPORT", {})
         at:run(("sed -i '1a %s' in/*/%d/manifest-summary.json"):format(times, day))
       end
-      at:run(import(2), "cannot check the order")
-      at:run(import(1), "is older than the last imported one")
+      at:run(import(2))
+      at:ask 'PUT Things {"Id":1}'
+      at:fails(import(1), "may be older")
+      at:run(import(1) .. "--any-order")
       at:fails(import(3), "from 2026-03-01T00:00:00.500Z to 2026-03-02T00:00:00.500Z are missing")
       for _, day in ipairs { 2, 3, 3 } do assert.does_not.match("warning", at:run(import(day))) end
       at:fails(import(2), "out of order")
       at:run(import(2) .. "--any-order")
       at:run("rm -r in.state; touch in.state; " .. import(1), "later incremental exports cannot be checked")
+      at:fails(import(2), "no earlier import into this table is recorded on this machine")
     end)
 
     it("notices the changes of another table, and a second full export", function()
@@ -314,9 +389,11 @@ perilune import: 1 row would be rejected
       assert.does_not.match("warning", at:run(import("FULL_EXPORT", 1, "a")))
       at:fails(import("INCREMENTAL_EXPORT", 2, "b"), "is of arn:aws:dynamodb:us-east-1:000000000000:table/Things with")
       assert.does_not.match("warning", at:run(import("INCREMENTAL_EXPORT", 2, "a")))
-      at:run(import("FULL_EXPORT", 3, "a"), "items that were deleted at the source")
+      at:fails(import("FULL_EXPORT", 3, "a"), "cannot remove the items that were deleted since")
+      at:run(import("FULL_EXPORT", 3, "a") .. "--any-order")
+      at:run(import("FULL_EXPORT", 3, "a"))
       at:run(import("INCREMENTAL_EXPORT", 4, "b") .. "--any-order")
-      at:run(import("FULL_EXPORT", 5, "c"), "but the last imported one was of")
+      at:fails(import("FULL_EXPORT", 5, "c"), "is of another table")
     end)
 
     it("goes on within the same export, and starts over with another in its place", function()
@@ -354,7 +431,7 @@ perilune import: 1 row would be rejected
     local function break_off(how)
       at:ask 'ALTER Things {"throughput":{"read":1,"write":5}}'
       at:write_rows("in", 6000, "v")
-      return at:execute([[sed -i '2s/Id/No/; 5999s/Id/No/' in; ]] .. IMPORT .. [[&
+      return at:execute([[sed -i '2s/Id/No/; 5999s/.*/{"Id":1}/' in; ]] .. IMPORT .. [[&
         until grep -qs 'rejected 1' in.progress; do sleep 0.05; done; ]] .. how .. "; wait $!")
     end
 

@@ -9,7 +9,7 @@ local folder, nodes
 
 local function run(...)
   local said, code = server.run(...)
-  assert.are.equal(0, code, said)
+  assert.are.equal(said:find(WARNING) and 3 or 0, code, said)
   return said
 end
 

@@ -50,18 +50,15 @@ describe("a transfer #direct", function()
 
   for name, source in pairs { ["a backup"] = { "backup $AT saved", "saved" },
     ["an archive"] = { "archive run $AT --once --unencrypted saved", "--unencrypted saved" } } do
-    it("announces the expired items of " .. name .. ", or keeps them", function()
+    it("keeps the expired items of a table from " .. name, function()
       local restore = "perilune restore " .. source[2]
       at:ask 'ALTER Things {"ttl":"Until"}'
       for id, until_s in ipairs { os.time() - 60, os.time() - 60, os.time() + 86400, 1 } do
         at:ask(('PUT Things {"Id":%d,"Until":%d}'):format(id, until_s))
       end
       at:run("perilune " .. source[1])
-      at:run(restore .. " $AT --table Things --as Expiring", "deletes 2 expired items")
-      assert.matches('"ttl":"Until"', at:ask "DESCRIBE Expiring")
-      assert.does_not.match("expire", at:run(restore .. " $AT --table Things --as Kept --no-ttl", "restored 4 items"))
+      assert.matches("expired items stay: ttl", at:run(restore .. " $AT --table Things --as Kept", "restored 4 items"))
       assert.does_not.match('"ttl":"Until"', at:ask "DESCRIBE Kept")
-      at:expect(2, restore .. " whole --no-ttl", "--table")
       at:run(restore .. " whole", "deletes expired items. To see the data as it was, start it with --hold yes")
     end)
   end
@@ -73,7 +70,7 @@ describe("a transfer #direct", function()
     at:write("lua/things.lua", [[return { table = "Things", partition_key = "Id:N",
       migrations = { { name = "cents", run = function(item) return { Id = item.Id, V = item.V * 100 } end } } }]])
     at:run("perilune import --data data --scripts lua Cities in", "the migration cents of the table Things has begun")
-    at:run("perilune export --data data Things out", "the migration cents is unfinished")
+    at:expect(3, "perilune export --data data Things out", "the migration cents is unfinished")
   end)
 
   it("changes no existing item with --if-absent, also when it is throttled", function()
@@ -97,13 +94,6 @@ describe("a transfer #direct", function()
     at:fails([[echo '{"Id":"monday"}' >in; perilune import $AT Things in]], "1 row was rejected")
     at:fails([[echo '{"Id":"tuesday"}' >in; perilune import $AT Things in]], "are now in in.rejected.1")
     assert.matches("monday", at:read "in.rejected.1")
-  end)
-
-  it("warns of a row of totals", function()
-    at:ask 'CREATE Sales {"partition_key":"Shop:S"}'
-    at:write("in", "Note,Shop,Total\n,Totally Toys,1\nx,Sum,2\n, Total: ,3\n")
-    at:run("perilune import $AT Sales in", "line 4 looks like a row of totals")
-    assert.does_not.match("warning", at:run "head -3 in | perilune import $AT Sales")
   end)
 
   it("reads the rows of an incremental export from a file, but takes no other row for a delete", function()

@@ -64,7 +64,7 @@ describe("a table with a unique index #direct", function()
       fill(5)
       bench:write("rows.jsonl", table.concat({ '{"K":1,"P":1,"Seat":2}', '{"K":3,"P":1,"Seat":4}',
         '{"K":5,"P":1,"Seat":1}', '{"K":2,"P":1,"Seat":1}', '{"K":3,"P":1,"Seat":9}', '{"K":4,"P":1,"Seat":8}' }, "\n"))
-      bench:fails("perilune import $AT Seats rows.jsonl", "2 rows were rejected")
+      bench:fails("perilune import $AT --duplicates last Seats rows.jsonl", "2 rows were rejected")
       write_seats("expected.jsonl", 5, function(k) return ({ 2, 1, 9, 8, 5 })[k] end)
       has_items_of "expected.jsonl"
     end)

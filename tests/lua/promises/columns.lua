@@ -267,6 +267,7 @@ end
 
 add { name = "restoring tables from a backup", uses = "backup restore BACKUP",
   LOST_BACKLOG, NEW_STREAM, NEW_INDEX,
+  { "^Attached%a+ ttl", reported = "TABLE .*left out, so that expired items stay: ttl" },
   run = function(db, probe_guards)
     run_probing(db, probe_guards, "backup --connect %s backup", db.here.address)
     replace_by_restores(db, function(name) db:run("restore --connect %s --table %s backup", db.here.address, name) end)
@@ -325,6 +326,7 @@ add { name = "restoring tables under other names #long", uses = "restore", OF_SO
   { " before_write", " conditions", reported = "TABLE .*left out, because only a Lua module can define it: OWNER$" },
   { " triggers", reported = "TABLE .*left out, because only a Lua module can define it: triggers$" },
   { "ByWord", "ByShelf", reported = "TABLE .*left out, because only a Lua module can define it: the index OWNER$" },
+  { " ttl", reported = "TABLE .*left out, so that expired items stay: ttl" },
   { " regions", reported = "TABLE .*left out, so that old items reach no other region: regions$" },
   run = function(db)
     db:run("backup --connect %s backup", db.here.address)
@@ -339,7 +341,6 @@ add { name = "copy #long", uses = "copy", OF_SOURCE,
   { "%.unique", reported = "TABLE: warning: the index OWNER is unique only in the source" },
   { "ByWord", "ByShelf", reported = "TABLE: warning: the index OWNER is computed only in the source" },
   { " regions", reported = "TABLE: warning: the target lacks the source's regions" },
-  { "migrations.1.name", reported = "TABLE: warning: the target lacks the source's migrations" },
   { " stream", " recovery_days", " deletion_protection", " dynamodb", "throughput",
     reported = "TABLECopy: the new table has no stream, throughput, recovery, deletion protection or tags" },
   run = function(db, probe_guards)
