@@ -18,8 +18,8 @@ describe("perilune import", function()
       (text:gsub("<(%a)>", { a = A, b = B, A = '{"Id":{"S":"a"},"V":{"N":"1.5"}}', B = '{"Id":{"S":"b"}}' })))
   end
 
-  --- A case has the file, and optionally `items`, what the import `says`, its exit `code`, a `flag` that it must ask for,
-  -- and other `flags`.
+  --- A case has the file, and optionally `items`, what the import `says`, its exit `code`, a `flag` that it must
+  -- ask for, and other `flags`.
   local function reads(cases)
     for what, case in pairs(cases) do
       it("reads " .. what, function()
@@ -70,8 +70,10 @@ describe("perilune import", function()
     ["row names"] = { ",Id\nwren,a\n", items = '{"Id":"a","RowName":"wren"}' },
     ["IDs in a column without a name"] = { ",Id\n1,a\n3,b\n",
       items = '{"Id":"a","RowName":1}\n{"Id":"b","RowName":3}' },
-    ["totals"] = { ",Id,V\n0,a,1.5\nSubtotal,,1.5\n1,b,\nTotal:,,n/a\n", flag = "--totals skip", says = "2 rows of totals" },
-    ["an item that looks like totals"] = { "Id,V\na,1.5\nSum,\n", flag = "--totals keep", items = '{"Id":"Sum"}\n' .. A },
+    ["totals"] = { ",Id,V\n0,a,1.5\nSubtotal,,1.5\n1,b,\nTotal:,,n/a\n", flag = "--totals skip",
+      says = "2 rows of totals" },
+    ["an item that looks like totals"] = { "Id,V\na,1.5\nSum,\n", flag = "--totals keep",
+      items = '{"Id":"Sum"}\n' .. A },
     ["such an item before others"] = { "Id,V\na,1.5\nSum,\nb,\n", items = '{"Id":"Sum"}\n' .. BOTH },
     ["such an item alone"] = { "Id\nTotal\n", items = '{"Id":"Total"}' },
     ["an SQL dump"] = { "Id\tV\na\t1.5\nb\t\\N\n" .. ("b\tNULL\n"):rep(20) },
