@@ -375,7 +375,7 @@ static void failed(lua_State *L, struct pl_call *call, int rc)
 
 static int wait_for_change(lua_State *L)
 {
-    return pl_db_wait(L, pl_perilune_transaction(check_open(L, 1)->db)) ? luaL_error(L, PL_WAIT_INTERRUPTED)
+    return pl_db_wait(L, pl_perilune_transaction(check_open(L, 1)->db)) ? luaL_error(L, PL_WORDS_CALL_WAITS)
                                                                         : 0;
 }
 

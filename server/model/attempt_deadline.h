@@ -15,9 +15,6 @@ enum { PL_DEADLINE_AHEAD_MS_MAX = 15 * 60 * 1000 };
 /** This deadline is always over. With it, a client only asks for the token's result, or else for the database's time. */
 enum { PL_DEADLINE_ONLY_ASKS = 1 };
 
-/** The message of PL_EDEADLINE ends with these words and the database's time. Clients read it. */
-#define PL_DEADLINE_TIME_WORDS "the database's time is "
-
 /** 0: it has none. */
 static inline uint64_t pl_attempt_deadline_ms(const struct pl_operation *op)
 {

@@ -2,23 +2,22 @@
 #ifndef PL_MODEL_CALL_WAIT_H
 #define PL_MODEL_CALL_WAIT_H
 
+#include "model/matched_words.h"
 #include "model/operation.h"
 
 /**
  * A CALL whose procedure may use db:wait(). Its options travel in fields of `asked.walk`, which an older release ignores in a CALL.
  *
- * A call that wants to wait, but cannot stay where it is, is *interrupted*: it fails with PL_EINPROGRESS and the message below, and
+ * A call that wants to wait, but cannot stay where it is, is *interrupted*: it fails with PL_EINPROGRESS and PL_WORDS_CALL_WAITS, and
  * has done nothing. The node that the client has asked then starts it again, so no client sees that error.
  */
 enum { PL_WAIT_MS_MAX = 600 * 1000 };
-
-#define PL_WAIT_INTERRUPTED "the procedure waits"
 
 /** True for the reply of an interrupted call. Its code alone could also mean that a token is in progress. */
 static inline bool pl_call_is_interrupted(const struct pl_operation *call)
 {
     return call->reply.rc == PL_EINPROGRESS &&
-           pl_bytes_has_prefix(pl_str(pl_reply_sentence(&call->reply)), pl_str(PL_WAIT_INTERRUPTED));
+           pl_bytes_has_prefix(pl_str(pl_reply_sentence(&call->reply)), pl_str(PL_WORDS_CALL_WAITS));
 }
 
 /** Read a client's decimal number of units. PL_ESYNTAX: it is none. PL_EINVALID: it is too long a wait. */

@@ -2,7 +2,7 @@
 #include "model/global.h"
 
 #include "base/fields.h"
-#include "model/global_message.h"
+#include "model/matched_words.h"
 
 /*
  * Numbers are little-endian, and texts have a length u32:
@@ -35,7 +35,7 @@ int pl_timestamp_compare(struct pl_timestamp a, struct pl_timestamp b)
 
 const char *pl_global_state_name(enum pl_global_state state)
 {
-    static const char *const names[] = { "joining", "copying", "active", "leaving", PL_GLOBAL_DETACHED_NAME };
+    static const char *const names[] = { "joining", "copying", "active", "leaving", PL_WORDS_DETACHED };
 
     return names[state];
 }

@@ -87,7 +87,7 @@ static int run(struct pl_direct_runner *runner, struct pl_operation *op, const s
     memory->wait.is_wanted = must_wait(memory);
     if (memory->wait.is_wanted) {
         commit->failure = PL_EINPROGRESS;
-        commit->message = PL_WAIT_INTERRUPTED;
+        commit->message = PL_WORDS_CALL_WAITS;
     } else {
         ring_call_add_writes(memory->ring, memory->call.request, view->tables, op);
     }

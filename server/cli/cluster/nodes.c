@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/cluster/admin.h"
 #include "cli/shell/shell.h"
+#include "model/matched_words.h"
 #include "protocol/line/line_reply.h"
 #include "protocol/line/verdict.h"
 
@@ -412,7 +413,7 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
     snprintf(statement, sizeof statement, "NODE REMOVE %.200s", nodes->name);
     for (;;) {
         int rc = pl_admin_ask(&nodes->admin, statement, NULL, why);
-        const char *progress = rc == 0 ? NULL : strstr(why->text, PL_REPLY_DRAINING);
+        const char *progress = rc == 0 ? NULL : strstr(why->text, PL_WORDS_DRAINING);
 
         if (rc == 0 || (may_be_gone && pl_admin_has_code(why, PL_ENOTFOUND)))
             return 0;

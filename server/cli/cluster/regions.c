@@ -7,9 +7,9 @@
 #include "cli/cluster/admin.h"
 #include "cli/cluster/region_list.h"
 #include "cli/shell/grid.h"
-#include "model/global_message.h"
 #include "model/json/json.h"
 #include "model/json/tree.h"
+#include "model/matched_words.h"
 #include "model/table.h"
 
 #include <locale.h>
@@ -91,7 +91,7 @@ static bool is_final(const struct pl_admin *admin, int rc, const struct pl_reaso
     if (rc != PL_EINVALID)
         return rc == 0 || pl_admin_is_refused(admin, rc, why);
     if (pl_admin_has_code(why, PL_ECLOSED))
-        return strstr(why->text, PL_GLOBAL_IS_DETACHED) != NULL;
+        return strstr(why->text, PL_WORDS_IS_DETACHED) != NULL;
     return !pl_admin_has_code(why, PL_ENOTLEADER) && !pl_admin_has_code(why, PL_EUNSURE);
 }
 
@@ -438,7 +438,7 @@ static int read_arguments(struct command *command, int count, char **args, struc
 /* The server names the request's word, and the user needs the flag. */
 static void print_failure(const char *message)
 {
-    const char *word = strstr(message, "add FORCE");
+    const char *word = strstr(message, PL_WORDS_ADD_FORCE);
 
     fputs("perilune region: ", stderr);
     if (word == NULL) {
@@ -446,7 +446,7 @@ static void print_failure(const char *message)
         return;
     }
     pl_grid_print_text(pl_bytes(message, (size_t)(word - message)), stderr);
-    print_line(stderr, pl_str("add --force"), word + strlen("add FORCE"));
+    print_line(stderr, pl_str("add --force"), word + strlen(PL_WORDS_ADD_FORCE));
 }
 
 static int run(struct command *command, pl_shell_secret_fn configured)

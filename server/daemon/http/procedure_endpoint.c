@@ -8,6 +8,7 @@
 #include "model/call_wait.h"
 #include "model/json/foreign.h"
 #include "model/json/json.h"
+#include "model/matched_words.h"
 #include "model/refusal.h"
 #include "model/transaction.h"
 #include "protocol/line/line_reply.h"
@@ -79,8 +80,8 @@ static void answer(struct pl_exchange *x, unsigned status)
 
 static void append_database_time(struct pl_buf *body, struct pl_bytes message)
 {
-    size_t len = strlen(PL_DEADLINE_TIME_WORDS);
-    const char *words = memmem(message.data, message.len, PL_DEADLINE_TIME_WORDS, len);
+    size_t len = strlen(PL_WORDS_DATABASE_TIME);
+    const char *words = memmem(message.data, message.len, PL_WORDS_DATABASE_TIME, len);
 
     if (words != NULL)
         pl_buf_append_format(body, ",\"time_ms\":%" PRIu64,

@@ -3,6 +3,7 @@
 
 #include "daemon/line/connection.h"
 #include "daemon/loop/audit.h"
+#include "model/matched_words.h"
 #include "protocol/line/line_authorize.h"
 #include "protocol/line/line_reply.h"
 
@@ -130,7 +131,7 @@ static int parse(struct pl_line *line, struct pl_reason *why)
 
 bool pl_auth_answer(struct pl_connection *c, struct pl_line *line)
 {
-    static const struct pl_reason not_needed = { .text = PL_REPLY_NO_AUTH
+    static const struct pl_reason not_needed = { .text = PL_WORDS_NO_AUTH
                                                  ": every connection to this port may do everything" };
     struct pl_reason why = { .text = "" };
     int rc;

@@ -7,6 +7,7 @@
 #include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
+#include "model/matched_words.h"
 #include "node/probe.h"
 #include "protocol/line/line_reply.h"
 
@@ -346,7 +347,7 @@ static int report_drain(struct command *command, uint16_t number)
     pl_text_size(size, (double)held.bytes);
     pl_report_progress(&command->roster, &last.text);
     return pl_reason_set(command->why, PL_EUNSURE,
-                         PL_REPLY_DRAINING "%s, which holds %u of %u partitions in %s: %s", node->name,
+                         PL_WORDS_DRAINING "%s, which holds %u of %u partitions in %s: %s", node->name,
                          held.partitions, command->roster.partitions, size, last.text.text);
 }
 

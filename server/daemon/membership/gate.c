@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "daemon/membership/health.h"
+#include "model/matched_words.h"
 
 enum {
     NAME_IN_USE_MS = 10000, /* longer than the links of a dead machine last, and the next attempt to dial */
@@ -146,7 +147,7 @@ void pl_gate_check_number(struct pl_roster *roster, const struct pl_peer_status 
 
     for (const struct pl_peer_status *link = links; link < links + count; link++) {
         accepted += link->connected;
-        refused += !link->connected && strstr(link->trouble.text, PL_PEERS_NUMBER_IN_USE) != NULL &&
+        refused += !link->connected && strstr(link->trouble.text, PL_WORDS_NUMBER_IN_USE) != NULL &&
                    is_refusal(&link->trouble, roster->each[0].name);
     }
     if (refused > accepted && roster->exclusion == PL_NOT_EXCLUDED && pl_gate_is_newcomer(roster))
@@ -199,7 +200,7 @@ bool pl_gate_is_name_refused(const char *name, const struct pl_peer_status *link
 {
     struct pl_reason sentence;
 
-    pl_reason_set(&sentence, 0, PL_PEERS_NAME_IN_USE, name);
+    pl_reason_set(&sentence, 0, PL_WORDS_NAME_IN_USE, name);
     for (const struct pl_peer_status *link = links; link < links + count; link++)
         if (!link->connected && is_refusal(&link->trouble, sentence.text))
             return true;
@@ -211,7 +212,7 @@ int pl_gate_limit_wait_for_name(uint64_t *deadline_ms, bool is_in_use, const cha
 {
     if (!is_in_use || *deadline_ms == 0)
         *deadline_ms = is_in_use ? now_ms + NAME_IN_USE_MS : 0;
-    return is_in_use && now_ms >= *deadline_ms ? pl_reason_set(why, PL_ECONFIG, PL_PEERS_NAME_IN_USE, name)
+    return is_in_use && now_ms >= *deadline_ms ? pl_reason_set(why, PL_ECONFIG, PL_WORDS_NAME_IN_USE, name)
                                                : 0;
 }
 
@@ -239,7 +240,7 @@ int pl_gate_check_join(const struct pl_neighbours *neighbours, const struct pl_r
     if (neighbours->options->settings.join.count == 0 || !pl_gate_is_only_member(roster))
         return 0;
     for (const struct pl_peer_status *link = links; link < links + count; link++) {
-        if (link->connected || strstr(link->trouble.text, PL_PEERS_FOREIGN) == NULL)
+        if (link->connected || strstr(link->trouble.text, PL_WORDS_FOREIGN_CLUSTER) == NULL)
             continue;
         pl_address_format(&link->address, address);
         return pl_reason_set(why, PL_ECONFIG,

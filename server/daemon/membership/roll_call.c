@@ -5,6 +5,7 @@
 #include "daemon/membership/health.h"
 #include "daemon/membership/lead_losses.h"
 #include "daemon/membership/reach.h"
+#include "model/matched_words.h"
 #include "node/probe.h"
 
 enum {
@@ -250,7 +251,7 @@ static bool is_namesake(const struct pl_roster *roster, const struct pl_peer_sta
 {
     struct pl_reason sentence;
 
-    pl_reason_set(&sentence, 0, PL_PEERS_NAME_IN_USE, roster->each[0].name);
+    pl_reason_set(&sentence, 0, PL_WORDS_NAME_IN_USE, roster->each[0].name);
     return strcmp(link->trouble.text, sentence.text) == 0;
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/peers/internal.h"
 
+#include "model/matched_words.h"
+
 #include <netinet/in.h>
 
 static const char too_many[] = "%d other nodes are known here, and no more fit: stop one that is not needed";
@@ -217,9 +219,9 @@ static int check_names(const struct pl_peers_events *events, const struct pl_hel
         return 0;
     if (strcmp(hello->name, other->name) == 0 &&
         (events->may_share_name == NULL || !events->may_share_name(events->state, hello->node, other->node)))
-        return pl_reason_set(why, PL_EINUSE, PL_PEERS_NAME_IN_USE, hello->name);
+        return pl_reason_set(why, PL_EINUSE, PL_WORDS_NAME_IN_USE, hello->name);
     if (hello->node != 0 && hello->node == other->node)
-        return pl_reason_set(why, PL_EINUSE, "%s and %s" PL_PEERS_NUMBER_IN_USE "%u of the cluster",
+        return pl_reason_set(why, PL_EINUSE, "%s and %s" PL_WORDS_NUMBER_IN_USE "%u of the cluster",
                              hello->name, other->name, hello->node);
     return 0;
 }
@@ -249,7 +251,8 @@ int pl_peer_node_judge(struct pl_contact *contact, struct pl_reason *why)
     if (is_set(hello->cluster) && is_set(self->cluster) && !is_same(hello->cluster, self->cluster)) {
         if (events->met_foreign != NULL)
             events->met_foreign(events->state, hello);
-        return pl_reason_set(why, PL_EINVALID, "%s and %s " PL_PEERS_FOREIGN, hello->name, self->name);
+        return pl_reason_set(why, PL_EINVALID, "%s and %s " PL_WORDS_FOREIGN_CLUSTER, hello->name,
+                             self->name);
     }
     if (is_same(hello->directory, self->directory) ||
         (known != NULL && is_heard(known) && known->status.hello.run != hello->run))

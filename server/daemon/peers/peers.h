@@ -123,15 +123,6 @@ void pl_peers_take_back(struct pl_peers *peers, struct pl_group_message *message
  */
 void pl_peers_beat(struct pl_peers *peers, uint16_t member, uint64_t lead_term);
 
-/** Ends the `trouble` of a link to a node of another cluster. Older releases send the same words. */
-#define PL_PEERS_FOREIGN "are of different clusters"
-
-/** Is in the refusal of a node whose number a connected one has. Older releases send the same words. */
-#define PL_PEERS_NUMBER_IN_USE " both are number "
-
-/** The refusal of a node whose name a connected one has. Older releases send the same words. */
-#define PL_PEERS_NAME_IN_USE "the name %s is in use: start the node with another --name"
-
 /** What is known of another node. */
 struct pl_peer_status {
     struct pl_address address; /* where it is dialled; no host: it only comes by itself */

@@ -15,6 +15,7 @@
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "model/json/json.h"
+#include "model/matched_words.h"
 #include "model/record.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
@@ -506,8 +507,6 @@ static int migrate_record(struct pl_writer *writer, const struct pl_table *table
     return rc;
 }
 
-#define UNFINISHED_SLICE "the items are still being migrated: try again"
-
 enum { SLICE_MS = 10, SLICE_IS_SPENT = 1 };
 
 struct slice {
@@ -531,7 +530,7 @@ static bool is_spent(struct slice *slice, const struct pl_writer *writer)
 
 bool pl_migrate_is_unfinished(const struct pl_reply *reply)
 {
-    return reply->rc == PL_EOVERLOAD && strstr(pl_reply_sentence(reply), UNFINISHED_SLICE) != NULL;
+    return reply->rc == PL_EOVERLOAD && strstr(pl_reply_sentence(reply), PL_WORDS_UNFINISHED_SLICE) != NULL;
 }
 
 /* Items that are only in flight are not found here. They make the validation of the range fail. */
@@ -596,7 +595,7 @@ int pl_migrate_for_transaction(struct pl_writer *writer, const struct pl_tables 
                       : migrate_reads(writer, tables, reads, NULL, &why);
 
     if (rc == SLICE_IS_SPENT)
-        return pl_operation_refuse(op, PL_EOVERLOAD, UNFINISHED_SLICE);
+        return pl_operation_refuse(op, PL_EOVERLOAD, PL_WORDS_UNFINISHED_SLICE);
     /* To the sender of a commit without writes, a conflict means that its items are migrated now. */
     if (rc == PL_ECONFLICT && count == 0)
         return pl_operation_refuse(op, PL_EOVERLOAD,

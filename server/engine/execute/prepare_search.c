@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/prepare_internal.h"
 
+#include "model/matched_words.h"
 #include "model/vector/condition.h"
 #include "model/vector/floats.h"
 #include "model/vector/hits.h"
@@ -50,7 +51,7 @@ static int find_index(struct pl_operation *op)
             op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s%s", NAME(name),
             index != NULL && pl_prepare_names_causes(op) ? " (it is not a vector index)" : "");
     if (index->state == PL_INDEX_BACKFILLING)
-        return pl_operation_refuse(op, PL_EINVALID, BACKFILLING_VECTORS "%.*s", NAME(name));
+        return pl_operation_refuse(op, PL_EINVALID, PL_WORDS_BACKFILLING_VECTORS "%.*s", NAME(name));
     if (pl_value_count(*op->asked.vector) != index->vector->dimensions)
         return pl_operation_refuse(
             op, PL_EINVALID, "Input search vector dimension %u does not match vector index dimension %u",

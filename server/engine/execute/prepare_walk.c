@@ -1,22 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/prepare_internal.h"
 
+#include "model/matched_words.h"
+
 #define BAD_STARTING_KEY "The provided starting key is invalid"
-#define BACKFILLING      "Cannot read from backfilling "
 
 bool pl_prepare_met_backfill(const struct pl_operation *op, int rc)
 {
     return rc == PL_EINVALID &&
-           pl_bytes_has_prefix(pl_str(pl_reason_text(op->reply.why, rc)),
-                               pl_str(op->name == PL_OP_SEARCH ? BACKFILLING_VECTORS : BACKFILLING));
+           pl_bytes_has_prefix(
+               pl_str(pl_reason_text(op->reply.why, rc)),
+               pl_str(op->name == PL_OP_SEARCH ? PL_WORDS_BACKFILLING_VECTORS : PL_WORDS_BACKFILLING));
 }
 
 bool pl_prepare_call_met_backfill(const struct pl_operation *call, int rc)
 {
     const char *message = pl_reason_text(call->reply.why, rc);
 
-    return rc == PL_EINVALID &&
-           (strstr(message, BACKFILLING) != NULL || strstr(message, BACKFILLING_VECTORS) != NULL);
+    return rc == PL_EINVALID && (strstr(message, PL_WORDS_BACKFILLING) != NULL ||
+                                 strstr(message, PL_WORDS_BACKFILLING_VECTORS) != NULL);
 }
 
 bool pl_prepare_met_other_tables(const struct pl_operation *op, int rc, const struct pl_tables *tables)
@@ -47,7 +49,7 @@ static int find_index(struct pl_operation *op)
                                          : "Scan operation not supported on this index type");
     if (op->plan.index->state == PL_INDEX_BACKFILLING)
         return pl_operation_refuse(
-            op, PL_EINVALID, BACKFILLING "%s secondary index: %.*s%s",
+            op, PL_EINVALID, PL_WORDS_BACKFILLING "%s secondary index: %.*s%s",
             op->plan.index->global ? "global" : "local", NAME(op->asked.walk.index_name),
             op->plan.index->has_duplicates ? ". It has stopped at duplicates, which STATS lists" : "");
     if (op->asked.consistent && op->plan.index->global)

@@ -3,7 +3,7 @@
 
 #include "engine/records/change.h"
 #include "engine/records/early_expiry.h"
-#include "model/global_message.h"
+#include "model/matched_words.h"
 
 enum { KIND_AT = 2, ID_AT = 3, SEQUENCE_AT = 7, ENTRY_HEAD_BYTES = 1 + 8 + 2 };
 
@@ -21,7 +21,7 @@ int pl_version_admit(const struct pl_table *table, bool writes, struct pl_reason
     if (state == PL_GLOBAL_ACTIVE || (state > PL_GLOBAL_ACTIVE && !writes))
         return 0;
     region = table->global->own != 0 ? pl_global_own_region(table->global) : pl_str("this region");
-    return pl_reason_set(why, PL_EREGION, "%.*s in %.*s" PL_GLOBAL_IS("%s") ": %s", (int)table->name.len,
+    return pl_reason_set(why, PL_EREGION, "%.*s in %.*s" PL_WORDS_IS("%s") ": %s", (int)table->name.len,
                          table->name.data, (int)region.len, region.data, pl_global_state_name(state),
                          remedies[state]);
 }

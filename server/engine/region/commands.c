@@ -7,6 +7,7 @@
 #include "engine/region/notes.h"
 #include "engine/region/serve.h"
 #include "engine/region/settings.h"
+#include "model/matched_words.h"
 
 struct command {
     bool has_begun; /* an earlier attempt has sent its request */
@@ -451,11 +452,11 @@ static void refuse_missing(struct pl_flow *flow, const struct pl_region_call *ca
     unsigned count = (unsigned)(s < 120 ? s : s < 7200 ? s / 60 : s / 3600);
 
     if (link->is_up)
-        pl_flow_fail(flow, PL_EREGION, "%s; what only %.*s has would be lost: add FORCE",
+        pl_flow_fail(flow, PL_EREGION, "%s; what only %.*s has would be lost: " PL_WORDS_ADD_FORCE,
                      pl_region_call_error(call), PL_SHOWN(flow->words[0]));
     else
         pl_flow_fail(flow, PL_EREGION,
-                     "%.*s is missing for %s%u %s; what only it has would be lost: add FORCE",
+                     "%.*s is missing for %s%u %s; what only it has would be lost: " PL_WORDS_ADD_FORCE,
                      PL_SHOWN(flow->words[0]), link->was_heard ? "" : "at least ", count,
                      s < 120    ? "s"
                      : s < 7200 ? "min"
@@ -638,7 +639,7 @@ static void keep_unless_active(struct pl_flow *flow)
             pl_flow_fail(
                 flow, PL_EINVALID,
                 "%.*s is active in %.*s, so keeping it here would split it. To copy it from there, run "
-                "perilune region rejoin %.*s --discard. To split it, add FORCE",
+                "perilune region rejoin %.*s --discard. To split it, " PL_WORDS_ADD_FORCE,
                 PL_SHOWN(flow->name), PL_SHOWN(*name), PL_SHOWN(flow->name));
             return;
         }
@@ -648,7 +649,7 @@ static void keep_unless_active(struct pl_flow *flow)
     else
         pl_flow_fail(flow, PL_EREGION,
                      "%.*s does not answer. If it still has %.*s, keeping the table here would split it. If "
-                     "not, add FORCE",
+                     "not, " PL_WORDS_ADD_FORCE,
                      PL_SHOWN(*silent), PL_SHOWN(flow->name));
 }
 
@@ -658,7 +659,7 @@ static void keep_fenced(struct pl_flow *flow)
         pl_region_admit(flow);
     else
         pl_flow_fail(flow, PL_EREGION,
-                     PL_REGION_FENCED ". To accept writes that may never be replicated, add FORCE");
+                     PL_REGION_FENCED ". To accept writes that may never be replicated, " PL_WORDS_ADD_FORCE);
 }
 
 void pl_region_serve_keep(struct pl_flow *flow)

@@ -2,7 +2,7 @@
 #include "engine/region/flow.h"
 
 #include "engine/region/view.h"
-#include "model/global_message.h"
+#include "model/matched_words.h"
 
 #include <stdlib.h>
 
@@ -177,7 +177,7 @@ bool pl_flow_lacks_global(struct pl_flow *flow)
 
 void pl_flow_fail_state(struct pl_flow *flow)
 {
-    pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s" PL_GLOBAL_IS("%s"), PL_SHOWN(flow->name),
+    pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s" PL_WORDS_IS("%s"), PL_SHOWN(flow->name),
                  PL_SHOWN(flow->regions->options.name), pl_global_state_name(flow->table->global->state));
 }
 

@@ -4,7 +4,7 @@
 #include "engine/region/identity.h"
 #include "engine/region/settings.h"
 #include "engine/region/wait.h"
-#include "model/global_message.h"
+#include "model/matched_words.h"
 
 /* In tenths of `hello_ms`. */
 enum { PERIOD = 10, BUSY_PERIOD = 2, JOIN_REQUEST_MAX = 150 };
@@ -146,7 +146,7 @@ static int check_founding(const struct pl_flow *flow, const struct pl_region_vie
     if (rc != 0)
         return rc;
     if (view->global.own != 0)
-        return pl_reason_set(why, PL_EREGION, "%.*s in %.*s" PL_GLOBAL_IS("%s"), PL_SHOWN(flow->name),
+        return pl_reason_set(why, PL_EREGION, "%.*s in %.*s" PL_WORDS_IS("%s"), PL_SHOWN(flow->name),
                              PL_SHOWN(region), pl_global_state_name(view->global.state));
     if (view->items > 0)
         return pl_reason_set(why, PL_EREGION, "%.*s in %.*s has items of its own, but is not global yet",
@@ -270,7 +270,7 @@ int pl_region_check_peer(const struct pl_flow *flow, struct pl_bytes region,
             view->global.own != 0 ? "rejoin there" : "it can join again");
     if (is_detached)
         return pl_reason_set(why, PL_EREGION,
-                             "%.*s in %.*s" PL_GLOBAL_IS_DETACHED
+                             "%.*s in %.*s" PL_WORDS_IS_DETACHED
                              ": perilune region rejoin %.*s --discard there replaces its items with these",
                              PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name));
     if (view->global.own != 0 && !pl_region_is_related(global, view))

@@ -7,6 +7,7 @@
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
 #include "model/attempt_deadline.h"
+#include "model/matched_words.h"
 
 #include <inttypes.h>
 
@@ -145,7 +146,7 @@ int pl_shard_check_deadline(struct pl_shard *shard, struct pl_operation *op)
     if (now_ms <= deadline_ms && deadline_ms <= now_ms + PL_DEADLINE_AHEAD_MS_MAX)
         return 0;
     return pl_operation_refuse(op, PL_EDEADLINE,
-                               "the deadline %s, and nothing was done: " PL_DEADLINE_TIME_WORDS "%" PRIu64,
+                               "the deadline %s, and nothing was done: " PL_WORDS_DATABASE_TIME "%" PRIu64,
                                now_ms > deadline_ms ? "has passed" : "is more than 15 minutes ahead", now_ms);
 }
 

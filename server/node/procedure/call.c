@@ -180,7 +180,7 @@ static bool retry_after_wait(struct pl_operation *op)
     call->wait->was_woken = true;
     if (!pl_wait_has_lost_client(call->wait) && call->wait->used_bytes <= PL_WAIT_USED_BYTES_MAX)
         return true;
-    op->reply.rc = pl_operation_refuse(op, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
+    op->reply.rc = pl_operation_refuse(op, PL_EINPROGRESS, PL_WORDS_CALL_WAITS);
     return false;
 }
 

@@ -585,7 +585,7 @@ bool pl_runner_wait(void *state, int64_t until_ms)
     wait->is_wanted = runner->aborted = true;
     wait->until_ms = until_ms;
     wait->used_bytes += sizeof runner->why + runner->reads.entries.len + runner->buffer.size_bytes;
-    runner->failure = pl_reason_set(&runner->why, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
+    runner->failure = pl_reason_set(&runner->why, PL_EINPROGRESS, PL_WORDS_CALL_WAITS);
     return true;
 }
 

@@ -579,7 +579,7 @@ static int interrupt_if_refused(struct pl_operation *op, int rc)
     if ((rc != PL_EMOVED && rc != PL_ENOTLEADER) || wait == NULL || !wait->was_woken)
         return rc;
     op->reply = (struct pl_reply){ 0 };
-    return pl_operation_refuse(op, PL_EINPROGRESS, PL_WAIT_INTERRUPTED);
+    return pl_operation_refuse(op, PL_EINPROGRESS, PL_WORDS_CALL_WAITS);
 }
 
 /* The caller submits new calls together with its other writes. It may not do so again soon after a reply. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/line/line_client.h"
 
+#include "model/matched_words.h"
 #include "protocol/line/line.h"
 #include "protocol/line/line_reply.h"
 #include "protocol/net/tls.h"
@@ -396,7 +397,7 @@ static int hear_nonce(struct pl_line_client *c, struct pl_bytes line, struct pl_
     int rc;
 
     if (pl_reply_line_has_code(&reply, PL_EINVALID) &&
-        pl_bytes_has_prefix(reply.message, pl_str(PL_REPLY_NO_AUTH))) {
+        pl_bytes_has_prefix(reply.message, pl_str(PL_WORDS_NO_AUTH))) {
         greet(c);
         return 0;
     }

@@ -19,10 +19,6 @@ struct pl_reply_line {
     struct pl_bytes code, message; /* the two parts of an ERR's text */
 };
 
-/* The beginnings of the messages that programs match. */
-#define PL_REPLY_DRAINING "still draining "    /* NODE REMOVE asks to be sent again */
-#define PL_REPLY_NO_AUTH  "AUTH is not needed" /* the server has no access keys */
-
 /** The line feed at the end of `line` is optional. */
 struct pl_reply_line pl_reply_line_read(struct pl_bytes line);
 

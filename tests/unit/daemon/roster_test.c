@@ -10,6 +10,7 @@
 #include "daemon/membership/status_pace.h"
 
 #include "failing_allocation.h"
+#include "model/matched_words.h"
 #include "test.h"
 
 #include <cjson/cJSON.h>
@@ -466,7 +467,7 @@ static void a_node_votes_when_all_that_run_have_accepted_it(void)
 
     links[1].was_refused = true;
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
-    pl_reason_set(&links[1].trouble, 0, PL_PEERS_NAME_IN_USE, "n1"); /* it has refused its own replacement */
+    pl_reason_set(&links[1].trouble, 0, PL_WORDS_NAME_IN_USE, "n1"); /* it has refused its own replacement */
     CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     links[1] = (struct pl_peer_status){ 0 };
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
