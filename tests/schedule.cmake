@@ -8,7 +8,7 @@
 #            threads     ./dev test --long        at its quick size, with ThreadSanitizer
 #            extended    ./dev campaign extended  at its full size, optimized
 #            planted     ./dev release            a planted bug, optimized
-#            upgrades    ./dev release            once more, with the servers of older releases
+#            upgrades    ./dev test --group upgrades: only the tests that start the previous release
 #            A test's source changes its groups:
 #            - With a larger size, a test of `core`, `quick` or `slow` is also in `long`, unless it is in `extended`.
 #            - With a larger size or PL_PREVIOUS, a test of `ci` moves to `long`, unless its row names both.
@@ -75,6 +75,8 @@ pl_schedule(lua/server/compression_spec GROUPS slow SECONDS 20)
 pl_schedule(lua/repository/docs_spec SECONDS 60)
 pl_schedule(lua/repository/release_run_spec GROUPS long SECONDS 40)
 pl_schedule(lua/repository/formats_spec GROUPS ci long SECONDS 30)
+pl_schedule(lua/repository/frozen_spec GROUPS ci long SECONDS 60 IN_MEMORY)
+pl_schedule(lua/cluster/upgrade_outdated_spec WEIGHT 10 SECONDS 200 DEADLINE 1800) # it may have to build its old server
 pl_schedule(lua/repository/rocks_spec GROUPS quick extended)
 
 # Tests in C that start threads.

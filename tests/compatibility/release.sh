@@ -13,8 +13,3 @@ find_release() {
 has_history() {
   [ -e .git ] && git cat-file -e "$commit^{commit}" 2>/dev/null
 }
-
-# The releases before the newest whose clusters can be upgraded. 0.1-rings runs together with 0.1-clusters, which has no rings.
-older_releases() {
-  awk '/^[^#]/ && $1 != "0.1-single" && $1 != "0.1-rings" { print $1 }' tests/releases | head -n -1
-}

@@ -834,21 +834,13 @@ static int result_of(struct named *named)
     return named->rc;
 }
 
-/* be_leader() answers as 0.4.0 does. */
-static void a_named_request_is_sent_only_on_a_link_that_has_announced_it(void)
+static void a_named_request_fails_only_at_a_node_that_lacks_the_name(void)
 {
-    struct pl_buf announcement = { 0 };
     struct named named;
     struct scene s;
-    uint32_t put;
 
     begin(&s, PUT(1) "\n");
-    put = asked(s.leader, PUT(1));
-    send_named(&s, &named);
-    CHECK(result_of(&named) == PL_EUNKNOWN && is_silent(s.leader));
-    pl_buf_append_bytes(&announcement, pl_str(PL_RPC_TAKES_NAMED));
-    say_frame(s.leader, PL_FRAME_OPEN, 0, &announcement);
-    written(s.leader, put, "OK\n");
+    written(s.leader, asked(s.leader, PUT(1)), "OK\n");
     hear(s.client, "OK\n");
 
     send_named(&s, &named);
@@ -858,12 +850,6 @@ static void a_named_request_is_sent_only_on_a_link_that_has_announced_it(void)
     say_reply(s.leader, asked(s.leader, "new"),
               (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED, .status = PL_RPC_FAILED },
               (char[]){ -PL_EUNKNOWN, 0 });
-    CHECK(result_of(&named) == PL_EUNKNOWN);
-
-    send_named(&s, &named);
-    asked(s.leader, "new");
-    close(s.leader);
-    s.leader = be_leader(&s.m); /* it comes back with the older release */
     CHECK(result_of(&named) == PL_EUNKNOWN);
     close(s.leader);
     close(s.client);
@@ -934,7 +920,7 @@ int main(void)
     RUN(without_a_leader_calls_and_health_checks_are_unavailable);
     RUN(the_first_read_after_a_start_needs_the_lease_and_sets_the_watermark);
     RUN(a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_entry);
-    RUN(a_named_request_is_sent_only_on_a_link_that_has_announced_it);
+    RUN(a_named_request_fails_only_at_a_node_that_lacks_the_name);
     RUN(problems_gives_up_on_a_node_that_is_alive_and_never_answers);
     return test_summary();
 }

@@ -550,7 +550,6 @@ static void send_status(struct ring_node *node, const struct pl_replica_report *
     greeting.logs_len = (uint16_t)pl_vote_guard_encode(node->testimonies, node->testimony_count, logs);
     memcpy(greeting.directory, pl_datadir_facts(machine->dir)->id, sizeof greeting.directory);
     status.ring.lead_term = leader.node == machine->number ? leader.term : 0;
-    status.takes_roll_calls = true;
     add_roll_call(node, &greeting);
     pl_roster_marks(&node->roster, &marks);
     pl_buf_append(&note, &greeting, sizeof greeting);

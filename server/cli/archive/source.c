@@ -82,8 +82,7 @@ static int exchange(struct pl_archive_source *source, const char *request, struc
     if (rc == 0)
         return read_reply(source, line.text, why);
     if (pl_reply_line_has_code(&line, PL_EUNKNOWN))
-        return pl_reason_set(why, PL_ECONFIG,
-                             "the server cannot be archived: it is a cache, or runs an older release");
+        return pl_reason_set(why, PL_ECONFIG, "the server cannot be archived: it is a cache");
     if (line.kind != PL_REPLY_ERR)
         pl_shell_client_close(&source->db.client);
     return rc == PL_EINVALID || rc == PL_ESYNTAX || rc == PL_ENEEDAUTH ||

@@ -3,7 +3,6 @@
 
 #include "base/machine.h"
 #include "model/instance.h"
-#include "model/json/tree.h"
 
 #include <stdio.h>
 
@@ -174,46 +173,7 @@ void pl_connector_deinit(struct pl_connector *connector)
 
 /* --- following a redirect --- */
 
-/* The caller frees the result. NULL after any failure. */
-static cJSON *list_nodes(struct pl_shell_client *client)
-{
-    struct pl_reply_line line;
-
-    if (pl_shell_client_send(client, pl_str("NODES"), NULL) != 0 ||
-        pl_shell_client_receive(client, &line, NULL) != 0)
-        return NULL;
-    return cJSON_ParseWithLength(line.text.data, line.text.len);
-}
-
-/* The host is left out, because a node that listens on all interfaces reports its own as a wildcard. */
-static uint16_t port_of(const cJSON *node, const char *member)
-{
-    const char *text = pl_json_get_text(node, member, NULL);
-    struct pl_address address;
-
-    return text != NULL && pl_address_parse(text, &address, NULL) == 0 ? address.port : 0;
-}
-
-static bool has_node(const cJSON *nodes, const cJSON *wanted)
-{
-    for (const cJSON *node = nodes->child; node != NULL; node = node->next)
-        if (cJSON_Compare(pl_json_get(node, "node"), pl_json_get(wanted, "node"), true) &&
-            port_of(node, "address") == port_of(wanted, "address"))
-            return true;
-    return false;
-}
-
-/* Older servers report no identity. The best evidence is that each lists the other. NODES begins with the node itself. */
-static bool know_each_other(struct pl_shell_client *a, struct pl_shell_client *b)
-{
-    cJSON *of_a = list_nodes(a), *of_b = list_nodes(b);
-    bool do_know = of_a != NULL && of_b != NULL && has_node(of_a, of_b->child) && has_node(of_b, of_a->child);
-
-    cJSON_Delete(of_a);
-    cJSON_Delete(of_b);
-    return do_know;
-}
-
+/* Without an identity, the address could belong to any database. */
 void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_client *client,
                            const char *message)
 {
@@ -226,7 +186,7 @@ void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_clien
     if (pl_address_parse(text, &address, NULL) == 0 &&
         greet(connector, &address, PL_SHELL_PROBE_MS, &leader, NULL) == 0 &&
         authenticate(connector, &leader, NULL) == 0 &&
-        (connector->database[0] == '\0' || leader.database[0] == '\0') && !know_each_other(client, &leader))
+        (connector->database[0] == '\0' || leader.database[0] == '\0'))
         pl_shell_client_close(&leader);
     pl_shell_client_close(client);
     if (leader.fd >= 0)

@@ -21,7 +21,6 @@ enum {
     TIMEOUT_S = 300,     /* also in the help */
     PATIENCE_MS = 30000, /* of a drain, with a cluster that does not answer */
     RETRY_MS = 250,
-    STEADY_MS = 6000, /* an older release notices a silent node after 5 s */
 };
 
 struct nodes {
@@ -41,7 +40,7 @@ static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why
     cJSON *all = NULL;
     int rc = pl_admin_ask(&nodes->admin, "NODE LIST", &all, why);
 
-    if (rc == PL_EINVALID) /* an older release or a cache has refused it */
+    if (rc == PL_EINVALID) /* a cache has refused it */
         rc = pl_admin_ask(&nodes->admin, "NODES", &all, why);
     if (rc == 0 && !cJSON_IsArray(all))
         rc = pl_reason_set(why, PL_ESYNTAX, "the reply to NODES is not a list");
@@ -73,8 +72,7 @@ static void add_lag(cJSON *all)
 
 /* ---- waiting ----------------------------------------------------------------------------------------- */
 
-/* `*unsafe_ms` is the last time at which the list did not look safe. */
-static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason *why)
+static int check_once(struct nodes *nodes, struct pl_reason *why)
 {
     cJSON *all = NULL;
     char verdict[1024];
@@ -83,29 +81,18 @@ static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason
     if (rc == 0 && !pl_verdict_judge(all, verdict, sizeof verdict))
         rc = pl_reason_set(why, PL_EINVALID, "%s", verdict);
     cJSON_Delete(all);
-    if (rc != 0) {
-        *unsafe_ms = pl_machine_uptime_ms();
-        return rc;
-    }
-    rc = pl_admin_ask(&nodes->admin, "NODE CHECK", NULL, why);
-    if (rc == 0 || !pl_admin_has_code(why, PL_ESYNTAX))
-        return rc;
-    /* During an upgrade the leader may not know this request yet. */
-    if (pl_machine_uptime_ms() - *unsafe_ms >= STEADY_MS)
-        return 0;
-    return pl_reason_set(why, PL_EINVALID, "nodes of an older release must stay up for %d s",
-                         STEADY_MS / 1000);
+    return rc != 0 ? rc : pl_admin_ask(&nodes->admin, "NODE CHECK", NULL, why);
 }
 
 static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
 {
-    uint64_t began_ms = pl_machine_uptime_ms(), unsafe_ms = began_ms;
+    uint64_t began_ms = pl_machine_uptime_ms();
 
     if (nodes->timeout_s > 0)
         pl_admin_set_deadline(&nodes->admin, "node", nodes->timeout_s);
     for (;;) {
         struct pl_reason last = { { 0 } };
-        int rc = check_once(nodes, &unsafe_ms, &last);
+        int rc = check_once(nodes, &last);
 
         if (rc == 0 || rc == PL_ENOTFOUND || pl_admin_is_refused(&nodes->admin, rc, &last))
             return pl_reason_set(why, rc, "%s", last.text);

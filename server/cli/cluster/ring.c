@@ -86,8 +86,7 @@ static int ask_for_ring(struct command *command, cJSON **ring, struct pl_reason 
 {
     int rc = pl_admin_ask(&command->admin, "NODE LIST", NULL, why);
 
-    /* An older release refuses it. */
-    return rc != 0 && rc != PL_EINVALID ? rc : pl_admin_ask(&command->admin, "RING", ring, why);
+    return rc != 0 ? rc : pl_admin_ask(&command->admin, "RING", ring, why);
 }
 
 static int show(struct command *command, struct pl_reason *why)
@@ -121,16 +120,6 @@ static int set_groups(struct command *command, struct pl_reason *why)
     if (strcmp(command->words[0], "auto") == 0)
         command->words[0] = "AUTO";
     return order(command, why);
-}
-
-static int turn_on(struct command *command, struct pl_reason *why)
-{
-    int rc = order(command, why);
-
-    if (rc != 0 && pl_admin_has_code(why, PL_ESYNTAX))
-        return pl_reason_set(why, rc,
-                             "the node that was asked runs an older release: upgrade all nodes first");
-    return rc;
 }
 
 /* ---- waiting ------------------------------------------------------------------------------------------ */
@@ -277,7 +266,7 @@ static const struct action actions[] = {
     { "groups", "GROUPS", 1, "N|auto", set_groups, "OK: perilune ring wait shows the progress." },
     { "pause", "PAUSE", 0, NULL, order, "OK: no partition moves by itself until perilune ring resume." },
     { "resume", "RESUME", 0, NULL, order, "OK" },
-    { "on", "ON", 0, NULL, turn_on,
+    { "on", "ON", 0, NULL, order,
       "OK: the ring is on, and data spreads from the fourth node on. Older releases cannot open these "
       "directories any more." },
 };

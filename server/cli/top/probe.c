@@ -55,15 +55,6 @@ static int ask(struct pl_shell_client *client, const char *request, cJSON **out,
     return rc;
 }
 
-/* An older release refuses some requests. */
-static int ask_if_known(struct pl_shell_client *client, const char *request, cJSON **out,
-                        struct pl_reason *why)
-{
-    int rc = ask(client, request, out, NULL, why);
-
-    return rc == PL_EINVALID ? 0 : rc;
-}
-
 /* A cache would list the nodes of its origin. */
 static int take_sample(struct pl_shell_client *client, struct pl_top_sample *sample, struct pl_reason *why)
 {
@@ -73,13 +64,13 @@ static int take_sample(struct pl_shell_client *client, struct pl_top_sample *sam
     if (rc == 0 && !cJSON_IsObject(sample->stats))
         rc = pl_reason_set(why, PL_ESYNTAX, "the reply to STATS is not an object");
     if (rc == 0)
-        rc = ask_if_known(client, "METRICS", &sample->metrics, why);
+        rc = ask(client, "METRICS", &sample->metrics, NULL, why);
     if (rc == 0)
-        rc = ask_if_known(client, "CLIENTS", &sample->clients, why);
+        rc = ask(client, "CLIENTS", &sample->clients, NULL, why);
     if (rc == 0)
-        rc = ask_if_known(client, "CONFIG", &sample->config, why);
+        rc = ask(client, "CONFIG", &sample->config, NULL, why);
     if (rc == 0 && pl_json_get(sample->stats, "role") != NULL)
-        rc = ask_if_known(client, "NODES", &sample->nodes, why);
+        rc = ask(client, "NODES", &sample->nodes, NULL, why);
     if (rc != 0)
         deinit_sample(sample);
     return rc;
@@ -263,8 +254,8 @@ static void *run_probe(void *arg)
 /* ---- the thread for PROBLEMS -------------------------------------------------------------------------- */
 
 /*
- * Under the lock. Nodes are tried in turn, because older releases refuse the request. What refuses METRICS is not tried. The
- * connection is not kept, so that it is not shown among the clients.
+ * Under the lock. Nodes are tried in turn until one answers. The connection is not kept, so that it is not shown among the
+ * clients.
  */
 static void ask_problems(struct pl_top_probes *all, struct pl_connector *connector)
 {
@@ -278,7 +269,7 @@ static void ask_problems(struct pl_top_probes *all, struct pl_connector *connect
 
         if (!probe->has_left && probe->now.stats == NULL && probe->problem.text[0] == '\0')
             has_heard_all = false;
-        if (probe->now.metrics == NULL || !pl_top_probe_is_current(probe, pl_machine_uptime_ms()))
+        if (probe->now.stats == NULL || !pl_top_probe_is_current(probe, pl_machine_uptime_ms()))
             continue;
         pthread_mutex_unlock(&all->lock);
         if (pl_connector_connect_to(connector, &address, PL_SHELL_PROBE_MS, &client, &why) == 0)

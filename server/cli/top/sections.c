@@ -100,10 +100,7 @@ static const char *problem_of(const struct pl_top_sample *sample)
 {
     if (cJSON_IsTrue(pl_json_get(sample->stats, "full")))
         return "the disk is full";
-    if (cJSON_IsTrue(pl_json_get(sample->stats, "damaged")))
-        return "damaged";
-    return sample->clients == NULL || sample->metrics == NULL ? "an older release, without these counts"
-                                                              : NULL;
+    return cJSON_IsTrue(pl_json_get(sample->stats, "damaged")) ? "damaged" : NULL;
 }
 
 static void add_node(struct pl_sheet *sheet, const struct pl_top_probe *probe)

@@ -2,7 +2,6 @@
 #include "cli/transfer/loader.h"
 
 #include "model/json/json.h"
-#include "model/matched_words.h"
 
 enum { WINDOW_MAX = 4096, QUEUE_BYTES_MAX = 4 << 20, SEND_BYTES = 64 << 10 };
 
@@ -76,7 +75,7 @@ static size_t read_entry(const struct pl_loader *loader, size_t offset, struct p
     return (size_t)(request->data + request->len - loader->queue.data);
 }
 
-/* In a ring, rows with different keys need not wait for each other. An older server answers with an error. */
+/* In a ring, rows with different keys need not wait for each other. */
 static void order_by_item(struct pl_loader *loader)
 {
     struct pl_reply_line reply;
@@ -90,7 +89,7 @@ static void order_by_item(struct pl_loader *loader)
 static void send_waiting(struct pl_loader *loader)
 {
     struct pl_shell_client *client = &loader->db->client;
-    struct pl_bytes clause = loader->lacks_count ? pl_str(" RETURN ALL_OLD") : pl_str(" COUNT"), request;
+    struct pl_bytes request;
     struct pl_row row;
 
     if (!loader->orders_by_item && loader->next < loader->queue.len)
@@ -102,7 +101,7 @@ static void send_waiting(struct pl_loader *loader)
         loader->in_flight++;
         if (row.kind == PL_ROW_PUT) {
             pl_buf_append_bytes(&client->output, request);
-            request = clause;
+            request = pl_str(" COUNT");
         }
         if (pl_shell_client_unsent_bytes(client) < SEND_BYTES)
             (void)pl_shell_client_queue(client, request, NULL);
@@ -165,12 +164,6 @@ static int complete_first(struct pl_loader *loader, struct pl_reason *why)
             rc = 0;
         }
         row.has_replaced = rc == 0 && record_outcome(loader, loader->first, &reply);
-    }
-    if (rc == PL_ESYNTAX && !loader->lacks_count &&
-        strstr(refusal.text, PL_WORDS_LACKS_CLAUSE "'COUNT'") != NULL) {
-        loader->lacks_count = true;
-        go_back(loader, end, rc);
-        return 0;
     }
     if (rc != 0 && !concerns_the_row(rc)) {
         go_back(loader, end, rc);

@@ -32,8 +32,7 @@ struct pl_loader {
     uint32_t in_flight, window;
     bool failed;
     bool orders_by_item; /* ORDER ITEM was sent on this connection */
-    bool lacks_count;  /* the server is of a release without PUT ... COUNT, and has to return the old items */
-    bool lost_replies; /* so a row that is sent again may be reported as replacing its own item */
+    bool lost_replies;   /* so a row that is sent again may be reported as replacing its own item */
 };
 
 /** The row is copied; it may be a rejected one. Waits while too many are unanswered. */

@@ -8,7 +8,6 @@
 #include "cli/transfer/transfer.h"
 #include "engine/catalog/catalog.h"
 #include "model/json/tree.h"
-#include "model/matched_words.h"
 
 #include <unistd.h>
 
@@ -319,15 +318,6 @@ static int make_table_with_backfill(struct restore *restore, cJSON *bare, const 
     return restore->late_indexes == NULL ? PL_ENOMEM : make_table_again(restore, bare, complete);
 }
 
-static int make_table_in_place(struct restore *restore, const cJSON *bare, const char *complete)
-{
-    pl_progress_note(
-        "the server runs an older release, which cannot rename a table: restoring it again as %s",
-        restore->transfer->new_name);
-    pl_text_fill(restore->staging, sizeof restore->staging, restore->transfer->new_name);
-    return make_table_again(restore, bare, complete);
-}
-
 static int restore_table(struct restore *restore)
 {
     cJSON *definition = pl_table_to_json(restore->table->definition);
@@ -348,8 +338,6 @@ static int restore_table(struct restore *restore)
     rc = complete == NULL ? PL_ENOMEM : make_table(restore, definition, complete);
     if (restore->has_refused_item && cJSON_GetArraySize(pl_json_get(definition, "indexes")) > 0)
         rc = make_table_with_backfill(restore, definition, complete);
-    if (rc == PL_EINVALID && strstr(restore->why->text, PL_WORDS_NO_RENAMING) != NULL)
-        rc = make_table_in_place(restore, definition, complete);
     cJSON_free(complete);
     cJSON_free(restore->late_indexes);
     cJSON_Delete(definition);

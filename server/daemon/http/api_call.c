@@ -30,7 +30,6 @@ static struct pl_dynamo_context context_of(const struct pl_api_call *call, struc
         .partition_count = pl_node_partition_count(node),
         .leniency = call->loop->options.leniency,
         .table_delay_ms = call->asked.table_delay_ms,
-        .keeps_order = call->loop->role == NULL || atomic_load(&call->loop->role->peers_keep_order),
     };
 }
 

@@ -382,27 +382,6 @@ struct running_call {
     struct pl_exchange *exchange;
 };
 
-static void run(struct pl_exchange *x, struct pl_bytes line);
-
-/* A leader of an older release refuses that clause. After a syntax error nothing was done. */
-static bool repeats_without_clause(struct pl_exchange *x, struct pl_reply_line reply)
-{
-    struct pl_buf *line = &x->rpc_request;
-    struct pl_bytes before = pl_buf_view(line);
-    size_t len = strlen(ASKS_FOR_DUPLICATE), end;
-
-    if (!pl_reply_line_has_code(&reply, PL_ESYNTAX))
-        return false;
-    (void)pl_line_cut_deadline(&before);
-    end = before.len;
-    if (end < len || memcmp(line->data + end - len, ASKS_FOR_DUPLICATE, len) != 0)
-        return false;
-    memmove(line->data + end - len, line->data + end, line->len - end);
-    line->len -= len;
-    run(x, pl_buf_view(line));
-    return true;
-}
-
 /* The only row of a refused call has the duplicate, or the code and data. */
 static struct pl_bytes row_of(struct pl_bytes lines)
 {
@@ -417,8 +396,6 @@ static void answer_reply(struct pl_exchange *x, struct pl_bytes lines)
 {
     struct pl_reply_line reply = pl_reply_line_read_last(lines);
 
-    if (repeats_without_clause(x, reply))
-        return;
     if (reply.kind == PL_REPLY_OK) {
         pl_buf_append_bytes(&x->call.dynamo.body, reply.text.len > 0 ? reply.text : pl_str("null"));
         answer(x, 200);

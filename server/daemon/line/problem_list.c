@@ -93,8 +93,7 @@ void pl_problem_list_add(struct pl_problem_list *list, const char *node, int rc,
         take_report(list, node, json);
     } else {
         pl_json_add_text(list->unanswered, NULL, node);
-        pl_buf_append_format(&list->gaps, "%s%s %s", list->gaps.len > 0 ? "; " : "", node,
-                             rc == PL_EUNKNOWN ? "runs an older release" : "has not answered");
+        pl_buf_append_format(&list->gaps, "%s%s has not answered", list->gaps.len > 0 ? "; " : "", node);
     }
     cJSON_Delete(json);
 }

@@ -23,7 +23,7 @@ void pl_problem_list_init(struct pl_problem_list *list, enum pl_problems_subject
                           uint32_t partition_count);
 void pl_problem_list_deinit(struct pl_problem_list *list);
 
-/** Add a node's report, or with `rc` the reason why there is none. PL_EUNKNOWN stands for an older release. */
+/** Add a node's report. Unless `rc` is 0, the node has not answered. */
 void pl_problem_list_add(struct pl_problem_list *list, const char *node, int rc, struct pl_bytes report);
 
 /** Append the lines of the reply, once. PL_ENOMEM. */

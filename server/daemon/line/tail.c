@@ -71,7 +71,7 @@ static uint64_t missing_entry(const struct pl_role *role)
     return role == NULL || pl_role_has_own_writes(role) ? 0 : pl_role_watermark(role);
 }
 
-/* A replica that has just started may need long to catch up, or have no room for that. Releases before the ring serve no other node's tail. */
+/* A replica that has just started may need long to catch up, or have no room for that. */
 static bool is_for_leader(const struct pl_loop *loop)
 {
     const struct pl_role *role = loop->role;
@@ -80,8 +80,7 @@ static bool is_for_leader(const struct pl_loop *loop)
         return false;
     if (loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)))
         return true;
-    return pl_role_awaits_catch_up(role) && pl_role_leader(role).node != 0 &&
-           (pl_role_is_ring(role) || atomic_load(&role->peers_keep_order));
+    return pl_role_awaits_catch_up(role) && pl_role_leader(role).node != 0;
 }
 
 static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remote, uint64_t watermark,

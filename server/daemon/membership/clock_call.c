@@ -4,12 +4,7 @@
 #include "node/node_clock.h"
 #include "node/node_instance.h"
 
-enum {
-    HEAD_BYTES = 1 + 8,
-    SHORT_ANSWER_BYTES = HEAD_BYTES + 8, /* of an older release */
-    ANSWER_BYTES = SHORT_ANSWER_BYTES + 8,
-    NEWS_BYTES = HEAD_BYTES + 7 * 8
-};
+enum { HEAD_BYTES = 1 + 8, ANSWER_BYTES = HEAD_BYTES + 2 * 8, NEWS_BYTES = HEAD_BYTES + 7 * 8 };
 
 static bool is_due(struct pl_neighbours *neighbours, const struct pl_roster *roster,
                    const struct pl_roster_node *to)
@@ -46,11 +41,10 @@ void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster 
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         pl_put_le64(question + 1 + 8 * i, numbers[i]);
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++)
-        if (to->connected && to->status.takes_roll_calls && (is_for_all || is_due(neighbours, roster, to)))
+        if (pl_roll_call_reaches(to) && (is_for_all || is_due(neighbours, roster, to)))
             (void)pl_peers_post(neighbours->peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(question, len));
 }
 
-/* A question of an older release ends after its gaps. */
 static void hear_leaps(struct pl_node *node, struct pl_bytes question, const struct pl_gap_list *gaps)
 {
     uint8_t encoded[PL_GAP_LIST_BYTES_MAX];
@@ -92,7 +86,7 @@ static void answer(struct pl_neighbours *neighbours, uint16_t from, struct pl_by
         return;
     memcpy(reply + 1, question.data + 1, 8);
     if (!pl_trusted_clock_is_in_doubt(trust))
-        pl_put_le64(reply + SHORT_ANSWER_BYTES, (uint64_t)pl_trusted_clock_deadline_time_ms(trust));
+        pl_put_le64(reply + HEAD_BYTES + 8, (uint64_t)pl_trusted_clock_deadline_time_ms(trust));
     pl_put_le64(reply + HEAD_BYTES, (uint64_t)pl_clock_wall_ms(&neighbours->clocks.machine));
     (void)pl_peers_post(peers, from, PL_FRAME_ROLL_CALL, 0, pl_bytes(reply, sizeof reply));
     hear_news(neighbours->node, from, question);
@@ -104,15 +98,14 @@ bool pl_clock_call_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
         answer(neighbours, from, payload);
         return true;
     }
-    if (payload.len < SHORT_ANSWER_BYTES || payload.data[0] != PL_ROLL_CALL_CLOCK_ANSWER)
+    if (payload.len < ANSWER_BYTES || payload.data[0] != PL_ROLL_CALL_CLOCK_ANSWER)
         return false;
     pthread_mutex_lock(&neighbours->lock);
     pl_clocks_measure(&neighbours->clocks, from, (int64_t)pl_get_le64(payload.data + HEAD_BYTES),
                       pl_get_le64(payload.data + 1));
     pthread_mutex_unlock(&neighbours->lock);
-    if (payload.len >= ANSWER_BYTES)
-        pl_trusted_clock_hear_deadline_time(pl_node_trust(neighbours->node),
-                                            (int64_t)pl_get_le64(payload.data + SHORT_ANSWER_BYTES),
-                                            (int64_t)pl_get_le64(payload.data + HEAD_BYTES));
+    pl_trusted_clock_hear_deadline_time(pl_node_trust(neighbours->node),
+                                        (int64_t)pl_get_le64(payload.data + HEAD_BYTES + 8),
+                                        (int64_t)pl_get_le64(payload.data + HEAD_BYTES));
     return true;
 }

@@ -20,7 +20,7 @@
  * Of two clocks the earlier one counts, because a restore lacks no write whose time is too early. But two clocks that were within half
  * a second keep their time until both have stepped.
  *
- * Older releases do not answer. Then only statuses count, and this machine's clock is used within half a second of their median. Such
+ * Until the answers have come, only statuses count, and this machine's clock is used within half a second of their median. Such
  * a reading is too low by the time that it has travelled, so the agreed time follows a lower median only if that lasts.
  */
 

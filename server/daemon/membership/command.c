@@ -66,11 +66,10 @@ static int step(struct command *command)
     return 0;
 }
 
-/* A status may have been sent before the command, by a node that has died since. Older releases answer no questions. */
+/* A status may have been sent before the command, by a node that has died since. */
 static bool has_answered(const struct command *command, const struct pl_roster_node *node)
 {
-    return node->status.takes_roll_calls ? pl_roll_call_has_answered(node, command->began_ms)
-                                         : node->status_ms > command->began_ms + TRANSIT_MS;
+    return pl_roll_call_has_answered(node, command->began_ms);
 }
 
 static bool have_all_answered(const struct command *command)
@@ -538,18 +537,18 @@ static int prepare_members(struct command *command)
     return rc;
 }
 
-/* A follower checks the members too: an older leader would not understand the request. */
 static int run_ring_on(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     struct pl_ring_request request = { .kind = PL_RING_FOUND };
-    int rc = begin(&command), members_rc;
+    int rc = begin(&command);
 
     if (pl_roster_is_ring(&command.roster))
         return 0;
-    members_rc = check_members(&command);
-    if (members_rc != 0 || rc != 0)
-        return members_rc != 0 ? members_rc : rc;
+    if (rc == 0)
+        rc = check_members(&command);
+    if (rc != 0)
+        return rc;
     rc = prepare_members(&command);
     if (rc == 0)
         rc = ask_planner(&command, &request, COMMAND_MS);

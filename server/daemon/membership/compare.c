@@ -102,9 +102,6 @@ static void add_replica(struct step *step, uint16_t number, uint16_t id)
     if (node == NULL || !is_heard(&step->roster, node)) {
         pl_reason_set(&text, 0, "%s is missing", node == NULL ? "a node" : node->name);
         report_omission(step, text.text);
-    } else if (node != step->roster.each && !node->status.takes_roll_calls) {
-        pl_reason_set(&text, 0, "%s runs an older release", node->name);
-        report_omission(step, text.text);
     } else {
         *replica = (struct pl_compared_replica){ .node = number, .id = id };
         pl_text_fill(replica->name, sizeof replica->name, node->name);

@@ -30,6 +30,8 @@ struct search {
     uint64_t unsettled_ms;     /* when this node last had a reason not to create the cluster */
     uint64_t name_deadline_ms; /* see gate.h */
     atomic_bool is_expected;   /* a member has called this node by its name */
+    atomic_bool has_met_outdated;
+    struct pl_reason outdated; /* written once, before that flag is set */
 };
 
 /* ---- who creates the cluster ------------------------------------------------------------------------ */
@@ -225,6 +227,17 @@ static int note_caller(void *state, const struct pl_hello *hello, struct pl_reas
     return 0;
 }
 
+/* On the peers thread. */
+static void note_outdated(void *state, const struct pl_reason *why)
+{
+    struct search *search = state;
+
+    if (atomic_load(&search->has_met_outdated))
+        return;
+    search->outdated = *why;
+    atomic_store(&search->has_met_outdated, true);
+}
+
 static const struct pl_peer_status *find_member(const struct search *search)
 {
     for (const struct pl_peer_status *other = search->others; other < search->others + search->count; other++)
@@ -285,9 +298,8 @@ static int poll_creation(struct search *search, uint64_t elapsed_ms, struct pl_r
                : PL_WAITING;
 }
 
-static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+static int poll_addresses(struct search *search, uint64_t elapsed_ms, struct pl_reason *why)
 {
-    struct search *search = state;
     const char *name = search->self->name;
     const struct pl_peer_status *member;
     int rc;
@@ -320,9 +332,8 @@ uint32_t pl_discovery_listen_ms(const struct pl_address *peer)
     return pl_address_is_loopback(peer) ? LISTEN_LOOPBACK_MS : LISTEN_MS;
 }
 
-static int poll_callers(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+static int poll_callers(struct search *search, uint64_t elapsed_ms, struct pl_reason *why)
 {
-    struct search *search = state;
     const struct pl_peer_status *member;
     char address[PL_ADDRESS_TEXT_MAX];
 
@@ -339,6 +350,17 @@ static int poll_callers(void *state, uint64_t elapsed_ms, struct pl_reason *why)
                          "the directory is empty, but %s expects a member of its cluster at this address: "
                          "add --join %s and that member's --name, or use another --peer for a new cluster",
                          member->hello.name, address);
+}
+
+/* A refused node is not among the others, although its cluster may be the one that this node belongs to. */
+static int poll_search(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct search *search = state;
+
+    if (atomic_load(&search->has_met_outdated))
+        return pl_reason_set(why, PL_ECONFIG, "%s", search->outdated.text);
+    return search->join->count > 0 ? poll_addresses(search, elapsed_ms, why)
+                                   : poll_callers(search, elapsed_ms, why);
 }
 
 /* Numbers are drawn so that nobody has to hand them out. A node that draws a taken one is excluded, and draws again. */
@@ -389,14 +411,15 @@ int pl_discovery_run(struct pl_peers_options options, const struct pl_address_li
         options.self.expects = 0;
     /* Nodes tell each other apart by their directories, and this one has none yet. */
     pl_put_le64(options.self.directory, pl_random_next(&options.random));
-    options.events = (struct pl_peers_events){ .admit = note_caller, .state = &search };
+    options.events =
+        (struct pl_peers_events){ .admit = note_caller, .met_outdated = note_outdated, .state = &search };
     rc = pl_peers_start(&options, &search.peers, why);
     if (rc != 0)
         return rc;
     for (uint32_t i = 0; i < join->count && rc == 0; i++)
         rc = pl_peers_dial(search.peers, &join->each[i]);
     if (rc == 0)
-        rc = pl_waiting_run(join->count > 0 ? poll_addresses : poll_callers, &search, progress, why);
+        rc = pl_waiting_run(poll_search, &search, progress, why);
     if (rc == 0)
         conclude(&search, out);
     if (rc == 0 && !out->found && search.unconfirmed != NULL)

@@ -29,8 +29,8 @@ struct pl_discovery {
 
 /**
  * Blocks until it is decided, and prints to `progress` what it waits for. `options.self` has the node's name and `expects`,
- * and `partitions` if it has data. PL_ECONFIG: a cluster calls that this node was not told to join, or it is to found one and
- * another node has data too. Otherwise fails like pl_peers_start() and pl_waiting_run().
+ * and `partitions` if it has data. PL_ECONFIG: a cluster calls that this node was not told to join, a node's release is too old,
+ * or it is to found a cluster and another node has data too. Otherwise fails like pl_peers_start() and pl_waiting_run().
  */
 int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
                      struct pl_discovery *out, struct pl_reason *why);

@@ -185,7 +185,6 @@ static int check_group(const struct pl_roster *roster, const struct pl_group_vie
     return rc;
 }
 
-/* A leader of an older release writes no entry on request. */
 static int check_evidence(const struct pl_group_view *group, const struct pl_roster *before,
                           uint64_t since_ms, struct pl_reason *why)
 {
@@ -194,8 +193,7 @@ static int check_evidence(const struct pl_group_view *group, const struct pl_ros
 
     pl_groups_look(before, group->id, &then);
     if (then.leader != NULL)
-        entry = then.leader->health.applied_entry +
-                (group->id != PL_META_GROUP && group->leader->node->status.takes_roll_calls);
+        entry = then.leader->health.applied_entry + (group->id != PL_META_GROUP);
     for (const struct pl_replica_view *at = group->replicas; at < group->replicas + group->count; at++)
         if (at->is_voter && (at->heard_ms < since_ms || at->health.applied_entry < entry))
             return pl_reason_set(why, PL_EINVALID, "%s has not stored a new entry of g%u: check its disk",

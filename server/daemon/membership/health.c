@@ -56,7 +56,6 @@ static bool is_heard_voter(const struct pl_roster *roster, const struct pl_roste
 
 void pl_health_describe(const struct pl_roster *roster, struct pl_status *status)
 {
-    status->has_view = true;
     status->leader = roster->standing.leader;
     status->heard_count = 0;
     for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
@@ -95,7 +94,7 @@ static const char *find_problem(const struct pl_roster *roster, const struct pl_
         return why_not_leader != NULL ? why_not_leader : hang;
     if (roster->standing.leader == 0)
         return "is waiting for an election";
-    if (voter->status.has_view && voter->status.leader != roster->standing.leader)
+    if (voter != roster->each && voter->status.leader != roster->standing.leader)
         return voter->node == roster->standing.leader ? "has not confirmed that it is the leader"
                                                       : "does not follow the leader";
     if (age_ms(roster, voter->caught_up_ms) > LAGGING_MS || voter->status.applied_entry < demand.entry)
@@ -108,7 +107,7 @@ int pl_health_check_voter(const struct pl_roster *roster, const struct pl_roster
 {
     const char *problem = find_problem(roster, voter, demand);
     const struct pl_roster_node *unheard =
-        voter->status.has_view ? find_unheard(roster, voter, demand.since_ms) : NULL;
+        voter != roster->each ? find_unheard(roster, voter, demand.since_ms) : NULL;
 
     if (problem != NULL)
         return pl_reason_set(why, PL_EINVALID, "%s %s", voter->name, problem);

@@ -59,7 +59,7 @@ static void send_hashes(const struct pl_module_watch *watch, const struct pl_ros
     files[HASH_BYTES] = (char)watch->own.is_superseded;
     pl_put_le64(modules + 1, roster->standing.modules_hash);
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++) {
-        if (!to->connected || !to->status.takes_roll_calls)
+        if (!pl_roll_call_reaches(to))
             continue;
         if (watch->poller != NULL && to->node == roster->standing.leader)
             (void)pl_peers_post(peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(files, sizeof files));

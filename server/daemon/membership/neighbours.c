@@ -118,7 +118,7 @@ static uint16_t find_reload_target(void *state)
             continue;
         if (!node->status.lacks_modules)
             return 0;
-        if (node->status.takes_roll_calls && (target == 0 || !(node->status.full || node->status.damaged)))
+        if (target == 0 || !(node->status.full || node->status.damaged))
             target = node->node;
     }
     return target;
@@ -169,16 +169,6 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
                                  "start, replace or remove that node first",
                                  pl_feature_word(features), node->name);
     return 0;
-}
-
-/* A node that has not been connected since the start has an empty release, which counts as older. */
-static void note_older_peers(struct pl_neighbours *neighbours, const struct pl_roster *roster)
-{
-    bool keep_order = true;
-
-    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
-        keep_order = keep_order && strverscmp(node->release, "0.6.0") >= 0;
-    atomic_store(&pl_node_role(neighbours->node)->peers_keep_order, keep_order);
 }
 
 bool pl_neighbours_have_runs(struct pl_neighbours *neighbours)
@@ -542,7 +532,6 @@ static bool send_status(struct pl_neighbours *neighbours, const struct pl_roster
     bool is_for_all;
 
     status.wall_ms = pl_clock_wall_ms(&neighbours->clocks.machine);
-    status.takes_roll_calls = true;
     pl_health_describe(roster, &status);
     if (pl_roster_is_ring(roster))
         describe_role(neighbours, &status.ring);
@@ -854,7 +843,6 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     if (neighbours->gossip.lacks_ring && roster.standing.leads)
         leave_lead_to_informed(neighbours, &roster);
     pl_gate_drop_excluded(neighbours, &roster, links, count);
-    note_older_peers(neighbours, &roster);
     atomic_store(&neighbours->any_node_may_stop, pl_groups_check_all(&roster, NULL) == 0);
     show_missing(neighbours, &roster);
     log_part(neighbours, &roster);

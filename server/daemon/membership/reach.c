@@ -119,16 +119,14 @@ int pl_reach_check(const struct pl_roster *roster, const struct pl_roster_node *
     return refuse(node, other, why);
 }
 
-/* A node says whether it tests links before it answers a roll call. Those of older releases do not. */
 int pl_reach_check_proofs(const struct pl_roster *roster, uint64_t since_ms, struct pl_reason *why)
 {
     for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
         if (!is_judged(roster, node))
             continue;
-        if (!pl_reach_is_proven(roster, node, since_ms) ||
-            (node->status.takes_roll_calls && node->answered_ms < since_ms))
+        if (!pl_reach_is_proven(roster, node, since_ms) || node->answered_ms < since_ms)
             return refuse(roster->each, node, why);
-        if (node->links.is_tested && node->links.proven_ms < since_ms)
+        if (node->links.proven_ms < since_ms)
             return refuse(node, pl_roster_find(roster, node->links.unproven), why);
     }
     return 0;

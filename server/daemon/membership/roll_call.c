@@ -16,7 +16,7 @@ enum {
 
 static void post(struct pl_peers *peers, const struct pl_roster_node *to, struct pl_bytes payload)
 {
-    if (to->connected && to->status.takes_roll_calls)
+    if (pl_roll_call_reaches(to))
         (void)pl_peers_post(peers, to->node, PL_FRAME_ROLL_CALL, 0, payload);
 }
 
@@ -69,7 +69,6 @@ static void hear_link_question(struct pl_roster *roster, struct pl_link_test *te
 static void hear_link_answer(const struct pl_roster *roster, struct pl_link_test *test, uint64_t asked_ms,
                              struct pl_bytes numbers)
 {
-    test->is_tested = true;
     for (size_t at = 0; at + 2 <= numbers.len; at += 2) {
         const struct pl_roster_node *other = pl_roster_find(roster, pl_get_le16(numbers.data + at));
 
@@ -216,7 +215,7 @@ void pl_roll_call_clear(struct pl_roster *roster)
 
 bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since_ms)
 {
-    return !node->status.takes_roll_calls || node->answered_ms >= since_ms;
+    return node->status_ms != 0 && node->answered_ms >= since_ms;
 }
 
 /* ---- admission ---------------------------------------------------------------------------------------- */
@@ -237,13 +236,11 @@ static bool has_reported_all(const struct pl_roster *roster, const struct pl_rep
     return report_count >= pl_ring_count_held(&roster->ring, roster->each[0].node);
 }
 
-/* A release that takes no roll calls sends its status after it has accepted the HELLO, which covers group 0. */
 static bool has_accepted(const struct pl_roster *roster, uint16_t number, uint64_t reported_ms)
 {
     const struct pl_roster_node *node = pl_roster_find(roster, number);
 
-    return node != NULL && node->status_ms != 0 && reported_ms != 0 &&
-           pl_roll_call_has_answered(node, reported_ms);
+    return node != NULL && reported_ms != 0 && pl_roll_call_has_answered(node, reported_ms);
 }
 
 /* A node with this one's name is its replacement, which it refuses, and which therefore never answers. */

@@ -12,8 +12,7 @@
  * Both use one link, which keeps their order. So an answer shows that the other node has checked this node's reports, and
  * that its own status is newer than the question. A node does not answer one that it has found forgetful.
  *
- * Only nodes whose status has `takes_roll_calls` get these frames, because older releases would end the link. The payload of
- * PL_FRAME_ROLL_CALL is a kind u8, and then:
+ * The payload of PL_FRAME_ROLL_CALL is a kind u8, and then:
  *
  *     QUESTION, PROBE           the monotonic time of the question at the asking node, u64
  *     ANSWER                    that time, and the sender's logs (vote_guard.h)
@@ -39,6 +38,12 @@ enum pl_roll_call_kind {
     PL_ROLL_CALL_FAREWELL,
 };
 
+/** A node gets these frames once it has sent a status. One that still looks for its cluster sends none. */
+static inline bool pl_roll_call_reaches(const struct pl_roster_node *node)
+{
+    return node->connected && node->status_ms != 0;
+}
+
 /** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */
 void pl_roll_call_ask(const struct pl_roster *roster, struct pl_peers *peers, enum pl_roll_call_kind kind,
                       uint64_t since_ms);
@@ -63,7 +68,7 @@ bool pl_roll_call_is_due(const struct pl_roster *roster, const struct pl_roster_
 void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node);
 void pl_roll_call_clear(struct pl_roster *roster);
 
-/** True if the node has answered a question that was asked at `since_ms` or later, or its release answers none. */
+/** True if the node has answered a question that was asked at `since_ms` or later. */
 bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since_ms);
 
 /**

@@ -57,7 +57,6 @@ struct pl_roster_node {
     struct pl_link_test {
         uint64_t question_ms, received_ms; /* of its newest LINK_QUESTION: by its clock, and by this one */
         bool is_answer_due;
-        bool is_tested;     /* it has answered such a question of this node */
         uint64_t proven_ms; /* the newest question since which all its links have worked */
         uint16_t unproven;  /* otherwise a node that is heard here, and that it has not reached yet */
     } links;

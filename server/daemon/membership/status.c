@@ -12,9 +12,8 @@ enum {
     LACKS_MODULES = 4,
     DAMAGED = 8,
     WANTS_ONE_VOTER = 16,
-    HAS_VIEW = 32,
     HAS_RING = 64,
-    TAKES_ROLL_CALLS = 128
+    ALWAYS_SET = 32 | 128 /* without them, 0.6.0 reads no view and sends no roll calls */
 };
 enum {
     HAS_REPLICA = 1,
@@ -76,8 +75,8 @@ void pl_status_encode(const struct pl_status *status, const struct pl_marks *mar
 
     head[0] = (char)((status->whole ? WHOLE : 0) | (status->full ? FULL : 0) |
                      (status->lacks_modules ? LACKS_MODULES : 0) | (status->damaged ? DAMAGED : 0) |
-                     (status->wants_one_voter ? WANTS_ONE_VOTER : 0) | (status->has_view ? HAS_VIEW : 0) |
-                     (status->has_ring ? HAS_RING : 0) | (status->takes_roll_calls ? TAKES_ROLL_CALLS : 0));
+                     (status->wants_one_voter ? WANTS_ONE_VOTER : 0) | (status->has_ring ? HAS_RING : 0) |
+                     ALWAYS_SET);
     head[1] = (char)status->copying.percent;
     head[2] = (char)marks->count;
     pl_put_le64(head + 3, (uint64_t)status->wall_ms);
@@ -89,8 +88,7 @@ void pl_status_encode(const struct pl_status *status, const struct pl_marks *mar
     pl_buf_append(out, head, sizeof head);
     for (int i = 0; i < marks->count; i++)
         add_mark(&marks->each[i], out);
-    if (status->has_view)
-        add_view(status, out);
+    add_view(status, out);
     if (status->has_ring)
         add_ring(&status->ring, status->has_runs ? HAS_RUNS : 0, out);
     else if (status->has_runs)
@@ -168,9 +166,7 @@ bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct 
                                   .lacks_modules = (head[0] & LACKS_MODULES) != 0,
                                   .damaged = (head[0] & DAMAGED) != 0,
                                   .wants_one_voter = (head[0] & WANTS_ONE_VOTER) != 0,
-                                  .has_view = (head[0] & HAS_VIEW) != 0,
                                   .has_ring = (head[0] & HAS_RING) != 0,
-                                  .takes_roll_calls = (head[0] & TAKES_ROLL_CALLS) != 0,
                                   .wall_ms = (int64_t)pl_get_le64(head + 3),
                                   .applied_entry = pl_get_le64(head + 11),
                                   .behind_ms = pl_get_le64(head + 19),
@@ -183,7 +179,7 @@ bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct 
     for (int i = 0; i < marks->count; i++)
         if (!take_mark(&payload, &marks->each[i]))
             return false;
-    if (status->has_view && !take_view(&payload, status))
+    if (!take_view(&payload, status))
         return false;
     status->has_runs = payload.len > 0 && (payload.data[0] & HAS_RUNS) != 0;
     return !status->has_ring || take_ring(payload, &status->ring, reports);

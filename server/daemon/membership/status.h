@@ -10,7 +10,7 @@
  * versions may add flags, and bytes at the end.
  *
  *     0 flags u8   1 percent copied u8   2 number of marks u8   3 wall_ms   11 applied_entry   19 behind_ms
- *     27 disk_free_bytes   35 bytes of the copy   43 its left_ms, all u64   51 marks, then the view and the ring if flags say so
+ *     27 disk_free_bytes   35 bytes of the copy   43 its left_ms, all u64   51 marks, the view, and the ring if a flag says so
  *
  *     mark   0 node u16   2 run u64   10 entry u64   18 length u8   19 name
  *     view   0 leader u16   2 number of voters heard u8   3 for each: node u16, age_ms u16
@@ -26,11 +26,9 @@ struct pl_status {
     uint64_t applied_entry, behind_ms, disk_free_bytes;
     struct pl_copy_progress copying;
 
-    bool has_runs;         /* its directory has that feature */
-    bool wants_one_voter;  /* it was started with --voters 1 */
-    bool takes_roll_calls; /* its release knows roll_call.h */
-    bool has_view;         /* the fields below are set. Older releases do not send them */
-    uint16_t leader;       /* 0: it knows of none */
+    bool has_runs;        /* its directory has that feature */
+    bool wants_one_voter; /* it was started with --voters 1 */
+    uint16_t leader;      /* 0: it knows of none */
     uint8_t heard_count;
     struct pl_heard {
         uint16_t node, age_ms;

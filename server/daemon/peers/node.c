@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/peers/internal.h"
 
+#include "base/oldest_peer.h"
 #include "model/matched_words.h"
 
 #include <netinet/in.h>
@@ -240,6 +241,17 @@ static struct pl_peer_node *find_known(const struct pl_contact *contact)
     return node != NULL && is_set(node->status.hello.directory) ? NULL : node;
 }
 
+static int refuse_outdated(const struct pl_peers_events *events, const struct pl_hello *hello,
+                           struct pl_reason *why)
+{
+    int rc = pl_reason_set(why, PL_EFORMAT, "node %s runs %s: upgrade all nodes to %s first", hello->name,
+                           hello->release, PL_OLDEST_PEER_RELEASE);
+
+    if (events->met_outdated != NULL)
+        events->met_outdated(events->state, why);
+    return rc;
+}
+
 int pl_peer_node_judge(struct pl_contact *contact, struct pl_reason *why)
 {
     struct pl_peers *peers = contact->peers;
@@ -254,6 +266,8 @@ int pl_peer_node_judge(struct pl_contact *contact, struct pl_reason *why)
         return pl_reason_set(why, PL_EINVALID, "%s and %s " PL_WORDS_FOREIGN_CLUSTER, hello->name,
                              self->name);
     }
+    if ((hello->features & PL_OLDEST_PEER_FEATURE) == 0)
+        return refuse_outdated(events, hello, why);
     if (is_same(hello->directory, self->directory) ||
         (known != NULL && is_heard(known) && known->status.hello.run != hello->run))
         return refuse_copy(hello, why);

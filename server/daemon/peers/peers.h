@@ -44,6 +44,8 @@ struct pl_peers_events {
     void (*calling)(void *state, const struct pl_address *address, struct pl_hello *hello);
     /** A node of another cluster is being refused. */
     void (*met_foreign)(void *state, const struct pl_hello *hello);
+    /** A node from before base/oldest_peer.h is being refused, for this reason. */
+    void (*met_outdated)(void *state, const struct pl_reason *why);
     /** What another node has posted. The frame is good until this returns. */
     void (*posted)(void *state, uint16_t from, const struct pl_frame *frame);
     /**

@@ -9,8 +9,7 @@
  * A *named request* is a forward with the protocol PL_RPC_NAMED, whose `head` is a name, and whose `body` only that name's
  * handler reads. To add one, give it a row in daemon/rpc_handlers.c. A body whose meaning changes needs a new name.
  *
- * Any release may be asked. A node that lacks the name answers PL_EUNKNOWN. A node that has not announced named requests on
- * the link is sent nothing, and the forward fails with the same code. Either way the link stays open.
+ * Any release may be asked. A node that lacks the name answers PL_EUNKNOWN. The link stays open.
  */
 struct pl_named_handler {
     const char *name; /* NULL ends a table */

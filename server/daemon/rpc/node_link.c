@@ -315,8 +315,7 @@ void pl_node_link_send(struct pl_node_link *link, struct pl_forward *forward)
     static const struct pl_reason too_long = {
         "a request of more than 40 MiB cannot be forwarded: send it to the node that leads"
     };
-    int rc =
-        forward->request.protocol == PL_RPC_NAMED && !link->takes_named ? PL_EUNKNOWN : reserve_slot(link);
+    int rc = reserve_slot(link);
     uint32_t number = link->free_slot;
 
     if (rc == 0)
@@ -345,12 +344,6 @@ void pl_node_link_report_commit(struct pl_node_link *link)
         pl_node_learn_commit(link->loop->options.node, link->port->group, link->commit_term,
                              link->commit_entry);
     link->commit_entry = 0;
-}
-
-static void hear_open(struct pl_node_link *link, const struct pl_frame *frame)
-{
-    link->state = PL_NODE_LINK_READY;
-    link->takes_named = pl_bytes_equal(frame->payload, pl_str(PL_RPC_TAKES_NAMED));
 }
 
 static int hear_reply(struct pl_node_link *link, const struct pl_frame *frame, struct pl_reason *why)
@@ -390,7 +383,7 @@ static void received(struct pl_peer_link *peer, const struct pl_frame *frame)
     if (frame->kind == PL_FRAME_REPLY)
         rc = hear_reply(link, frame, &why);
     else if (frame->kind == PL_FRAME_OPEN)
-        hear_open(link, frame);
+        link->state = PL_NODE_LINK_READY;
     else if (frame->kind == PL_FRAME_CLOSE)
         close_with(link, pl_forward_refused);
     else if (frame->kind != PL_FRAME_ALIVE)

@@ -22,8 +22,7 @@ struct pl_node_link {
     struct pl_loop *loop;
     struct pl_port *port;
     bool is_dialling;
-    bool takes_named; /* the other end has announced PL_RPC_TAKES_NAMED */
-    bool is_nearby;   /* it is that second link, whose `leader` has PL_RPC_ANY_TERM */
+    bool is_nearby; /* it is that second link, whose `leader` has PL_RPC_ANY_TERM */
     enum { PL_NODE_LINK_NONE, PL_NODE_LINK_OPENING, PL_NODE_LINK_READY, PL_NODE_LINK_CLOSING } state;
     struct pl_leader leader; /* who is dialled, or at the other end */
     struct pl_peer_link link;

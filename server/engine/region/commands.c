@@ -317,7 +317,7 @@ static const struct pl_incarnation *find_doubter(struct pl_flow *flow)
     struct pl_region_view view;
 
     while ((other = pl_region_next_other(global, other)) != NULL)
-        if (pl_region_view_of(flow, other->region, &view, NULL) == 0 && view.token != 0 &&
+        if (pl_region_view_of(flow, other->region, &view, NULL) == 0 &&
             view.your_token != pl_region_notes_of(global).token)
             break;
     return other;

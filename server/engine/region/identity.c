@@ -120,11 +120,10 @@ bool pl_region_identity_is_known(struct pl_flow *flow)
     uint64_t token = pl_message_number(&flow->request, "token", UINT64_MAX);
     struct pl_region_peer *peer = peer_of(flow);
 
-    if (token == 0 || (peer != NULL && peer->token == token))
-        return true;
-    if (peer != NULL)
-        peer->wants_token = true;
-    return false;
+    if (token == 0 || peer == NULL)
+        return false;
+    peer->wants_token |= peer->token != token;
+    return peer->token == token;
 }
 
 /* A failure is no news: the duty that synchronizes with the region reports it. */

@@ -13,8 +13,6 @@
  * JOIN and LEAVE. These and acknowledgements carry the token, and count only if the address has the same. A database that hears of
  * another token at its own address detaches its table, because nobody pulls its writes. Only a JOIN that is repeated while the
  * newcomer is still joining needs no token, because it changes nothing.
- *
- * Older releases have no token, and are believed.
  */
 
 /** Begin the duties that are due: renew the token, and ask for those of other regions. Call it on every node. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/membership.h"
 
+#include "base/oldest_peer.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
@@ -91,7 +92,7 @@ static void merge_and_answer(struct pl_flow *flow)
         return;
     }
     if (rc == 0 && view.global.own == request->view.global.own && view.global.state != PL_GLOBAL_DETACHED)
-        request->token_at_address = view.token != 0 ? view.token : request->view.token;
+        request->token_at_address = view.token;
     if (rc == 0)
         rc = pl_region_merge(flow, &global, &view, &why);
     if (rc == 0)
@@ -223,13 +224,13 @@ static bool has_wrong_token(const struct pl_flow *flow, const struct pl_region_v
     if (pl_region_has_incarnation(table) && table->global->state == PL_GLOBAL_JOINING &&
         pl_region_is_related(table->global, asker))
         return false;
-    return token_at_address != 0 && token_at_address != asker->token;
+    return token_at_address != asker->token;
 }
 
 /*
- * The address has no token while a node of an older release leads there. If it does not answer, the table's other regions have
- * confirmed the request. A table that the request has made global is unrelated to any other copy, so nothing is ever pulled unless
- * the address has it. Otherwise the request says "unconfirmed", and the address must answer.
+ * If the address does not answer, the table's other regions have confirmed the request. A table that the request has made global
+ * is unrelated to any other copy, so nothing is ever pulled unless the address has it.
+ * Otherwise the request says "unconfirmed", and the address must answer.
  */
 static void join_if_confirmed(struct pl_flow *flow)
 {
@@ -247,18 +248,24 @@ static void join_if_confirmed(struct pl_flow *flow)
         join(flow);
 }
 
+/* True: the request names no token or no incarnation, so it cannot be told from a copy's. The flow has failed. */
+static bool refuses_unidentified(struct pl_flow *flow)
+{
+    if (pl_message_number(&flow->request, "token", UINT64_MAX) != 0 &&
+        pl_message_number(&flow->request, "incarnation", UINT64_MAX) != 0)
+        return false;
+    pl_flow_fail(flow, PL_EINVALID,
+                 "the request of %.*s has no token or no incarnation: upgrade that region to %s first",
+                 PL_SHOWN(flow->region), PL_OLDEST_PEER_RELEASE);
+    return true;
+}
+
 void pl_region_serve_join(struct pl_flow *flow)
 {
-    const struct request *request = take_view(flow);
-
-    if (request == NULL)
+    if (take_view(flow) == NULL || refuses_unidentified(flow))
         return;
-    if (request->view.token == 0) {
-        join(flow);
-    } else {
-        pl_region_identity_ask(flow);
-        pl_flow_then(flow, join_if_confirmed);
-    }
+    pl_region_identity_ask(flow);
+    pl_flow_then(flow, join_if_confirmed);
 }
 
 static void leave_if_confirmed(struct pl_flow *flow)
@@ -276,13 +283,10 @@ static void leave_if_confirmed(struct pl_flow *flow)
         pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
 }
 
-/* Older releases do not name their incarnation. */
 static bool is_from_member(struct pl_flow *flow)
 {
     uint64_t id = pl_message_number(&flow->request, "incarnation", UINT64_MAX);
-    const struct pl_global *global = flow->table->global;
-    const struct pl_incarnation *asker =
-        id != 0 ? pl_global_find(global, id) : pl_region_find_live(global, flow->region);
+    const struct pl_incarnation *asker = pl_global_find(flow->table->global, id);
 
     return asker != NULL && !asker->is_removed && pl_bytes_equal(asker->region, flow->region);
 }
@@ -297,13 +301,11 @@ void pl_region_serve_leave(struct pl_flow *flow)
         answer_view(flow);
         return;
     }
-    if (pl_region_refuses_source(flow))
+    if (pl_region_refuses_source(flow) || refuses_unidentified(flow))
         return;
     if (!is_from_member(flow)) {
         pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s does not count %.*s among its regions",
                      PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
-    } else if (pl_message_number(&flow->request, "token", UINT64_MAX) == 0) {
-        pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
     } else {
         pl_region_identity_ask(flow);
         pl_flow_then(flow, leave_if_confirmed);

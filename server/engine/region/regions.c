@@ -186,6 +186,7 @@ static void greet(struct pl_region_link *link, struct pl_bytes name)
         return;
     link->due_ms = pl_regions_after(link->regions, HELLO_PERIOD);
     pl_region_call_begin_request(link->regions, "HELLO", pl_str(""), name, &request);
+    pl_message_put_text(&request, "release", pl_str(PL_VERSION));
     pl_buf_append_byte(&request, '}');
     link->hello = pl_region_call_send(link->regions, name, &request, HELLO_TIMEOUT);
     pl_buf_deinit(&request);

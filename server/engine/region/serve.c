@@ -12,11 +12,13 @@
 
 enum { WORD_SHOWN_MAX = 64 };
 
+/* Both sides name their release, so that a later one can refuse what is too old for it. Releases up to 0.6.0 name none. */
 static void serve_hello(struct pl_flow *flow)
 {
     int64_t wall_ms = pl_clock_wall_ms(&flow->regions->options.clock);
 
     pl_message_put_number(pl_flow_begin_reply(flow), "clock_ms", wall_ms > 0 ? (uint64_t)wall_ms : 0);
+    pl_message_put_text(&flow->out, "release", pl_str(PL_VERSION));
     pl_flow_reply(flow);
 }
 

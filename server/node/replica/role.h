@@ -25,8 +25,6 @@ struct pl_role {
     /* A node does not remember which writes it has acknowledged before its start. These say what covers them. */
     atomic_bool has_caught_up; /* its replica has applied what a leader had at some time since the start */
     atomic_bool has_watermark; /* that, or a read under the leader's lease has raised the watermark */
-    /* In the role of group 0: no other node was last seen with 0.5.0 or older, whose followers can be ahead of it. */
-    atomic_bool peers_keep_order;
     /* Only in a ring. */
     atomic_bool is_ring, retired;
     atomic_bool is_unfit;                 /* see struct pl_role_news */

@@ -35,7 +35,6 @@ struct pl_dynamo_context {
     uint32_t table_delay_ms;  /* how long a table is shown as being created or updated; 0: not at all */
     uint32_t partition_count; /* a stream has the same number of shards */
     struct pl_dynamo_leniency *leniency; /* NULL: it refuses all that AWS refuses */
-    bool keeps_order; /* a consistent read has the write of each stream record that was read before it */
 };
 
 enum pl_dynamo_step {

@@ -562,7 +562,7 @@ static int finish_get(struct pl_dynamo_request *request)
         return 0;
     }
     pl_buf_append_byte(&request->body, ']');
-    if (request->op.reply.count > 0 && request->context->keeps_order)
+    if (request->op.reply.count > 0)
         pl_buf_append_bytes(&request->body, pl_str(",\"PeriluneApplied\":true")); /* for `perilune copy` */
     pl_buf_append_bytes(&request->body, pl_str(",\"NextShardIterator\":\""));
     pl_dynamo_iterator_write(&request->body, request->context, request->op.plan.table,

@@ -49,7 +49,6 @@ struct pl_line_client {
     struct pl_tls *tls;
     enum phase phase;
     bool is_held, is_closing;
-    bool lacks_deadlines; /* the server runs a release that would refuse them */
     bool is_shut;         /* see pl_line_client_shut() */
 
     uint32_t address;              /* the index of the one in use */
@@ -121,8 +120,6 @@ static void write_request(struct pl_line_client *c, struct request *request)
     struct pl_bytes line = pl_bytes(request->line, request->len);
 
     request->is_sent = true;
-    if (c->lacks_deadlines)
-        (void)pl_line_cut_deadline(&line);
     if (request->tag != NO_TAG)
         pl_buf_append_format(out, "#%" PRIu64 " ", request->tag);
     pl_buf_append_bytes(out, line);
@@ -366,12 +363,6 @@ static struct pl_bytes text_after(const struct pl_reply_line *reply, const char 
     return end == NULL ? pl_str("") : pl_bytes(start, (size_t)(end - start));
 }
 
-static bool is_before_0_6(struct pl_bytes version)
-{
-    return version.len > 3 && pl_bytes_has_prefix(version, pl_str("0.")) && version.data[2] < '6' &&
-           version.data[3] == '.';
-}
-
 static int hear_greeting(struct pl_line_client *c, struct pl_bytes line, struct pl_reason *why)
 {
     struct pl_reply_line reply = pl_reply_line_read(line);
@@ -384,7 +375,6 @@ static int hear_greeting(struct pl_line_client *c, struct pl_bytes line, struct 
         return PL_ECLOSED;
     if (c->options.replacements != NULL)
         c->replacements = *c->options.replacements;
-    c->lacks_deadlines = is_before_0_6(text_after(&reply, "\"version\":\""));
     become_ready(c);
     return 0;
 }

@@ -115,9 +115,9 @@ class Checker {
     Object.assign(this, { origin, at });
   }
 
-  // A cache promises nothing for global indexes and streams. In older releases, a TAIL does not wait for the node's writes, and SYNC may be missing.
+  // A cache promises nothing for global indexes and streams.
   names = () => Object.keys(CHECKS).filter((name) => (this.isKeyless || !name.includes("SYNC")) &&
-    !(this.at.isCache && /global|SYNC|TAIL|GetRecords/.test(name)) && !(this.at.program && /TAIL|SYNC/.test(name)));
+    !(this.at.isCache && /global|SYNC|TAIL|GetRecords/.test(name)));
 
   #puts = () => PUTS.filter((how) => (this.origin.isRing ? /CALL|^transact/i : /CALL/).test(how) === this.isKeyless);
 
@@ -171,12 +171,13 @@ const FAULTS = {
 
 // The fourth node of a ring shares the zone of the third, and reads from it what it does not hold.
 const DEPLOYMENTS = {
-  "a cluster": { size: 3, previous: process.env.PL_PREVIOUS_RING }, // 0.1-clusters lacks --bootstrap-expect
-  "a ring with one group and a spare": { size: 4, flags: ["--ring"], previous: process.env.PL_PREVIOUS_RING },
-  "a ring with several groups": { size: 4, groups: 4, previous: process.env.PL_PREVIOUS_RING },
+  "a cluster": { size: 3 },
+  "a ring with one group and a spare": { size: 4, flags: ["--ring"] },
+  "a ring with several groups": { size: 4, groups: 4 },
 };
+const previous = process.env.PL_PREVIOUS;
 
-for (const [what, { size, flags, groups, previous }] of Object.entries(DEPLOYMENTS)) if (what.includes(process.env.PL_ORIGIN ?? "")) describe(`a client of ${what}`, () => {
+for (const [what, { size, flags, groups }] of Object.entries(DEPLOYMENTS)) if (what.includes(process.env.PL_ORIGIN ?? "")) describe(`a client of ${what}`, () => {
   const origin = new Origin();
   const applies = (name) => (name === "no fault") === Boolean(process.env.PL_QUICK) && (groups || !name.includes("move")) && (name.includes("upgrade") ? previous : !process.env.PL_UPGRADES);
   let cache;

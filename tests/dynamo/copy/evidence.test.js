@@ -191,7 +191,7 @@ describe("definitions", { concurrency: 4 }, () => {
 });
 
 const PREVIOUS = process.env.PL_PREVIOUS;
-if (PREVIOUS && spawnSync(PREVIOUS, ["help", "copy"]).status === 0) describe("a progress file of the previous release", { concurrency: 3 }, () => {
+if (PREVIOUS) describe("a progress file of the previous release", { concurrency: 3 }, () => {
   const startOld = (words) => start(server, server, words, {}, PREVIOUS);
   async function change(name) {
     await put(server, name, [item(1, NEW), item("later")]);

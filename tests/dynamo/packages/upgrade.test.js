@@ -11,16 +11,11 @@ import { scripts, startCallers } from "./callers.js";
 import { Relay } from "./relay.js";
 
 const NAMES = ["n1", "n2", "n3"], QUIET = ["--io-threads", "1", "--log-level", "error"];
-const KINDS = {
-  cluster: [process.env.PL_PREVIOUS, []],
-  ring: [process.env.PL_PREVIOUS_RING, ["--ring", "--groups", "1", "--partitions", "8"]],
-};
+const KINDS = { cluster: [], ring: ["--ring", "--groups", "1", "--partitions", "8"] };
+const previous = process.env.PL_PREVIOUS;
 
-/** The callers' module needs the edition, which came with 0.5.0. */
-const hasEditions = async (program) => program && !/ 0\.[1-4]\./.test(await execute([program, "version"]));
-
-for (const [kind, [previous, flags]] of Object.entries(KINDS)) {
-  it(`each call takes effect once during the upgrade of a ${kind}`, { skip: !(await hasEditions(previous)) }, async (t) => {
+for (const [kind, flags] of Object.entries(KINDS)) {
+  it(`each call takes effect once during the upgrade of a ${kind}`, { skip: !previous }, async (t) => {
     const secret = `${folderWith({})}/secret`;
     await execute(["perilune", "secret", secret]);
     const nodes = new Nodes(folderWith({}), [...QUIET, ...flags, "--cluster-secret", secret, "--scripts", scripts, "--election-timeout-ms", "1000"]);

@@ -2,7 +2,6 @@
 local archive = require "archive"
 local bucket = require "bucket"
 local eventually = require "eventually"
-local release = require "release"
 local server = require "server"
 local surroundings = require "surroundings"
 local workbench = require "workbench"
@@ -309,7 +308,7 @@ describe("an archive #direct", function()
   end)
 
   local previous = os.getenv "PL_PREVIOUS"
-  if previous and not release.is_before(previous, "0.2.0") then
+  if previous then
     local function old_once() at:run(("%s archive run %s %s"):format(previous, store.words, flags_of_once())) end
 
     it("continues a timeline of the previous release, which can still read it #long #upgrade", function()
@@ -330,7 +329,7 @@ describe("an archive #direct", function()
       at:run(("%s restore %s back"):format(previous, store.words), "restored 6 items")
     end)
 
-    it("runs against a server of the previous release, which may refuse its notice #long #upgrade", function()
+    it("runs against a server of the previous release #long #upgrade", function()
       at:stop()
       at:run "rm -r data"
       restart(0, previous)
@@ -371,9 +370,6 @@ describe("an archive #direct", function()
         assert(other:items "Things" == items, "the items differ")
         other:fails("perilune shell $AT -c " .. server.quote(member:format(2)), "the unique index ByMail")
         other:stop()
-        if release.version_of(previous) ~= "0.2.0" then return end -- Later releases have unique indexes.
-        at:fails(("%s restore %s back"):format(previous, store.words), "a newer release has made this archive")
-        at:run "test ! -e back"
       end
       assert.are.equal(1, store:timelines()[1].bases)
       expect_everything "from-changes"

@@ -129,15 +129,14 @@ for _ in range(2):
     for line in (link := listener.accept()[0].makefile("rw")):
         stats = '{"key_requests":{"a\\u001b[2J\\n\\u009b\\u65e5":{"calls":1,"total_ms":1},'
         stats += '"waiter":{"calls":7,"untimed":7,"total_ms":0,"max_ms":0}}}'
-        print("OK " + stats if line.startswith("STATS") else "ERR ValidationException unknown", file=link, flush=True)]]
+        replies = {"STATS": "OK " + stats, "METRICS": "OK {}", "CLIENTS": "END {}", "CONFIG": "OK {}"}
+        print(replies.get(line.strip(), "ERR ValidationException unknown"), file=link, flush=True)]]
     local stand_in = assert(io.popen("python3 -c " .. server.quote(script)))
     finally(function() stand_in:close() end)
     local said, code = server.run("top", "--interval", "0.1", "--connect", "127.0.0.1:" .. stand_in:read "l")
     assert.are.equal(0, code, said)
     assert.matches("\na\\u001b%[2J\\n\\u009b日 +0 ", said)
     assert.matches("\nwaiter +0 +0 +7\n", said) -- two rates and the calls, but no times
-    assert.matches("an older release", said)
-    assert.matches("^NODE +PROBLEM\n", said) -- and no requests, which it does not know
-    assert.matches("\nTABLE +unknown\n.*\nDISK SPACE +not measured\n", said)
+    assert.matches("\nTABLE +none\n.*\nDISK SPACE +not measured\n", said)
   end)
 end)

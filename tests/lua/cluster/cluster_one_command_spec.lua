@@ -196,7 +196,7 @@ describe("nodes of a platform #long", function()
   it("found a cluster from the one directory with data, whatever its name #upgrade", function()
     make_single "n3"
     make_single "n4"
-    local previous = os.getenv "PL_PREVIOUS_RING"
+    local previous = os.getenv "PL_PREVIOUS"
     if previous then flags = "" end -- An older release cannot join a new ring.
     launch("n1 n2", previous)
     flags = flags .. " --found"
@@ -285,7 +285,7 @@ describe("nodes of a platform #long", function()
     flags = "--ring --scripts NAME.d"
     deploy("n1 n2 n3", 1)
     deploy("n4", 2)
-    launch("n1 n2 n3", os.getenv "PL_PREVIOUS_RING")
+    launch("n1 n2 n3", os.getenv "PL_PREVIOUS")
     wait_until_ready "n1 n2 n3"
     flags = flags .. " --watch --rejoin"
     start "n4"
@@ -300,7 +300,7 @@ describe("nodes of a platform #long", function()
   -- The early releases stored no lineage, so their last node looks like one that has just created a cluster.
   it("do not wait for a removed node of --join, after an upgrade of the only one that is left #upgrade", function()
     flags, founders = "", { ports.n1.peer, ports.n2.peer }
-    launch("n1 n2", os.getenv "PL_PREVIOUS_RING")
+    launch("n1 n2", os.getenv "PL_PREVIOUS")
     wait_for_page("n1 n2", "/readyz", "^ready")
     nodes.n1:shell("-c", 'CREATE Things {"partition_key":"P:S"}', "-c", 'PUT Things {"P":"before"}')
     cluster.wait_for_items("n2", 1)

@@ -1,4 +1,4 @@
---- Jobs in a time zone on three nodes: through changes of the clocks, without zone data, and during an upgrade.
+--- Jobs in a time zone on three nodes: through changes of the clocks, and without zone data.
 local cluster = require "cluster"
 local server = require "server"
 local surroundings = require "surroundings"
@@ -93,29 +93,5 @@ describe("jobs on three nodes #direct", function()
     await_plan()
     set_clock "11-01 01:31"
     await("nightly", "10-31 00:30, 11-01 01:30")
-  end)
-
-  local previous = os.getenv "PL_PREVIOUS"
-  if not previous or require("release").version_of(previous) ~= "0.4.0" then return end
-
-  it("lose no run in a rolling upgrade, and get the new fields only after it #upgrade", function()
-    programs = { n1 = previous, n2 = previous, n3 = previous }
-    found('hourly = { cron = "@hourly", run = note "hourly" }, other = { cron = "@daily", run = print }', "05-01 00:10")
-    local runs = {}
-    for hour, name in ipairs(NAMES) do
-      for _, job in ipairs(hour == 3 and { "", 'cron = "@daily", zone = "UTC"',
-        'cron = "@daily", retries = perilune.time.add(0, {})' } or {}) do
-        save("new = { run = print, " .. job .. " }")
-        assert.matches("definitions%-4", (nodes.n1:shell("-c", "RELOAD")))
-      end
-      cluster.lead(name)
-      cluster.kill(name)
-      set_clock(("05-01 %02d:10"):format(hour))
-      programs[name], runs[hour] = nil, ("05-01 %02d:00"):format(hour)
-      start(name)
-      await("hourly", table.concat(runs, ", "))
-      cluster.wait_for_list "any one node may fail"
-    end
-    cluster.wait_until("the reload succeeds", function() return select(2, nodes.n1:shell("-c", "RELOAD")) == 0 end)
   end)
 end)

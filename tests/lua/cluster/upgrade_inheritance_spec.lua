@@ -1,19 +1,14 @@
 --- Releases up to 0.5.0 ignore a before_write that a definition inherits. All nodes of a cluster must agree on it.
 local cluster = require "cluster"
-local release = require "release"
-local server = require "server"
 
-local PREVIOUS = os.getenv "PL_PREVIOUS"
-local NAMES = { "n1", "n2", "n3" }
 
 local RULE = 'before_write = function() return nil, "closed for good" end'
 local OWN = ('return { table = "Rules", partition_key = "P:N", %s }'):format(RULE)
 local INHERITING = ('return setmetatable({ table = "Rules", partition_key = "P:N" }, { __index = { %s } })')
   :format(RULE)
-local IGNORED = "rules.lua: its inherited before_write or conditions are ignored"
 
 describe("an inherited before_write in a cluster #direct", function()
-  local folder, nodes, programs
+  local folder, nodes
 
   local function start(name, ...) cluster.start(name, { "--scripts", folder .. "/scripts", ... }) end
 
@@ -29,24 +24,13 @@ describe("an inherited before_write in a cluster #direct", function()
     cluster.wait_for_list "any one node may fail"
   end
 
-  local function upgrade(name)
-    cluster.stop(name)
-    programs[name] = nil
-    start(name)
-    cluster.wait_until_safe(name)
-  end
-
   local function put_at_leader(name)
     cluster.lead(name)
     return (nodes[name]:shell("-c", 'PUT Rules {"P":1}'))
   end
 
   before_each(function()
-    programs = {}
-    folder, nodes = cluster.open(function(name, line)
-      local arguments = line:sub(#server.quote(server.program) + 1)
-      return "exec " .. server.quote(programs[name] or server.program) .. arguments
-    end)
+    folder, nodes = cluster.open()
     assert(require("lfs").mkdir(folder .. "/scripts"))
     write_module(INHERITING)
   end)
@@ -69,27 +53,5 @@ describe("an inherited before_write in a cluster #direct", function()
     end)
     cluster.says(nodes.n1:shell("-c", "RELOAD"), "definitions-5")
     cluster.says(nodes.n1:shell("-c", 'PUT Rules {"P":1}'), "closed for good")
-  end)
-
-  if not PREVIOUS or release.version_of(PREVIOUS) ~= "0.5.0" then return end
-
-  it("applies only after a reload, once all nodes are upgraded #long", function()
-    for _, name in ipairs(NAMES) do programs[name] = PREVIOUS end
-    found()
-    upgrade "n1"
-    cluster.wait_for("n1", IGNORED)
-    cluster.says(put_at_leader "n1", "OK")
-    write_module(INHERITING .. " -- edited")
-    cluster.says(nodes.n1:shell("-c", "RELOAD CHECK"), IGNORED)
-    assert.are.equal(0, select(2, nodes.n1:shell("-c", "RELOAD")))
-    for _, name in ipairs { "n1", "n2" } do cluster.says(put_at_leader(name), "OK") end
-    upgrade "n2"
-    upgrade "n3"
-    cluster.says(put_at_leader "n2", "OK")
-    cluster.wait_until("a reload applies the rule", function()
-      nodes.n2:shell("-c", "RELOAD")
-      return nodes.n2:shell("-c", 'PUT Rules {"P":1}'):find "closed for good"
-    end)
-    for _, name in ipairs(NAMES) do cluster.says(put_at_leader(name), "closed for good") end
   end)
 end)

@@ -1,20 +1,15 @@
---- Upgrades under load from a release with rings, regions and recovery, and that release's directories and
--- backups. PL_PREVIOUS_RING is the path of its server.
+--- Upgrades of clusters, rings and regions under load, and the way back. PL_PREVIOUS is the path of the old server.
 local cluster = require "cluster"
 local recovery = require "recovery"
 local regions = require "regions"
-local release = require "release"
 local ring = require "ring"
 local server = require "server"
 
-local PREVIOUS = os.getenv "PL_PREVIOUS_RING"
+local PREVIOUS = os.getenv "PL_PREVIOUS"
 local must, says = ring.must, cluster.says
 local folder, nodes
 
-if not PREVIOUS then return pending "upgrades need PL_PREVIOUS_RING #long" end
-
--- The first release with rings makes a group for each node, and trusts every clock.
-local IS_FIRST = release.is_before(PREVIOUS, "0.1-console")
+if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
 
 --- Run a command of a server's program in the folder. It must succeed.
 ---@param program string
@@ -26,7 +21,7 @@ local function run(program, words)
   return said
 end
 
---- Stop a node of the previous release, or kill it. This release must find its directory sound.
+--- Stop a node, or kill it. This release must find its directory sound.
 ---@param name string
 ---@param is_killed boolean
 local function take_down(name, is_killed)
@@ -34,7 +29,7 @@ local function take_down(name, is_killed)
   run(server.program, "check " .. name)
 end
 
-describe("nodes of the release with rings #long #direct", function()
+describe("nodes of the previous release #long #direct", function()
   after_each(ring.close)
 
   ---@param count integer
@@ -48,12 +43,13 @@ describe("nodes of the release with rings #long #direct", function()
   --- Upgrade one node after the other while a client writes at the next one. Every second node is killed.
   ---@param count integer
   ---@param upgraded fun(name: string) called while the client writes
-  local function upgrade_all(count, upgraded)
+  ---@param program? string to go back to, instead
+  local function upgrade_all(count, upgraded, program)
     for i = 1, count do
       local name, other = "n" .. i, "n" .. i % count + 1
       ring.start_writers(other)
       take_down(name, i % 2 == 0)
-      ring.programs[name] = nil
+      ring.programs[name] = program
       ring.start(name)
       cluster.wait_until_safe(name)
       upgraded(name)
@@ -76,7 +72,7 @@ describe("nodes of the release with rings #long #direct", function()
     end)
   end)
 
-  it("upgrade as a ring of six, which keeps its groups and moves no partition", function()
+  it("upgrade as a ring of six, which can go back and moves no partition", function()
     folder, nodes = ring.open("--partitions", "16")
     start_previous(6, "--ring")
     local function partitions_of(now)
@@ -85,15 +81,26 @@ describe("nodes of the release with rings #long #direct", function()
       return all
     end
     local before = ring.wait_for_balance("n1", 6)
-    assert.are.equal(IS_FIRST and 6 or 2, #before.groups)
+    assert.are.equal(2, #before.groups)
     must("n1", 'CREATE Things {"partition_key":"P:S"}')
-    upgrade_all(6, function(name) assert.are.same(partitions_of(before), partitions_of(cluster.ask(name, "RING"))) end)
+    local function expect_no_move(name)
+      assert.are.same(partitions_of(before), partitions_of(cluster.ask(name, "RING")))
+    end
+    upgrade_all(6, expect_no_move)
+    run(server.program, "backup new.backup --connect " .. nodes.n1.address)
+    run(PREVIOUS, "restore new.backup old")
+    nodes.old = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http off --data %s/old 2>%s")
+      :format(server.quote(PREVIOUS), folder, folder .. "/old.log")))
+    ring.expect_items(function(request) return must("old", request) end)
+    cluster.stop "old"
+    upgrade_all(6, expect_no_move, PREVIOUS)
+    upgrade_all(6, expect_no_move)
     assert.are.same(partitions_of(before), partitions_of(ring.wait_for_balance("n1", 6)))
   end)
 
   it("upgrade as a ring while partitions move, and keep their histories and backups", function()
     folder, nodes = ring.open("--partitions", "8")
-    start_previous(4, "--ring", table.unpack(IS_FIRST and {} or { "--groups", "1" }))
+    start_previous(4, "--ring", "--groups", "1")
     ring.wait_for_balance("n1", 4)
     must("n1", 'CREATE Things {"partition_key":"P:S","stream":"keys_only"}')
     must("n1", 'CREATE Notes {"partition_key":"Id:N","recovery_days":1,"indexes":{"ByTag":{"partition_key":"Tag:S"}}}')
@@ -133,7 +140,7 @@ describe("nodes of the release with rings #long #direct", function()
   end)
 end)
 
-describe("two regions of the release with rings #long #direct", function()
+describe("two regions of the previous release #long #direct", function()
   local writer
 
   ---@param name string
@@ -222,7 +229,7 @@ describe("two regions of the release with rings #long #direct", function()
   end)
 end)
 
-describe("a global table beside the release with rings #long #direct", function()
+describe("a global table beside the previous release #long #direct", function()
   after_each(regions.close)
 
   ---@param name string
@@ -297,7 +304,7 @@ describe("a global table beside the release with rings #long #direct", function(
     put_for_an_hour("eu", 1, 2, 3)
     wait_for_items(3, "us")
     regions.set_links("cut", "eu")
-    put_for_an_hour("eu", 4) -- Its tombstone has an image, which the previous release ignores.
+    put_for_an_hour("eu", 4)
     expire_early "eu"
     restart("eu", 0, PREVIOUS)
     tell("eu", 'DEL Things {"Id":2}')
@@ -322,7 +329,7 @@ describe("a global table beside the release with rings #long #direct", function(
     expire_early "us"
     restart("us", 0)
     regions.set_links("up", "ap", "us")
-    if IS_FIRST then regions.wait_for("ap", "STATS Things", '"tombstones":2') else wait_for_items(1, "ap") end
+    wait_for_items(1, "ap")
     regions.set_links("cut", "ap")
     regions.set_links("up", "eu", "us")
     regions.wait_for("us", 'GET Things {"Id":1}', "Until")
@@ -345,7 +352,7 @@ describe("a global table beside the release with rings #long #direct", function(
     wait_for_items(1, "us")
     regions.set_links("cut", "eu")
     restart("eu", 7200, PREVIOUS)
-    if not IS_FIRST then tell("eu", "NODE CONFIRM CLOCK") end
+    tell("eu", "NODE CONFIRM CLOCK")
     wait_for_items(0, "eu")
     restart("eu", 0, PREVIOUS)
     regions.set_links("up", "eu")

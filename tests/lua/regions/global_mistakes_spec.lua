@@ -158,10 +158,28 @@ describe("mistakes with global tables", function()
   it("a region that was removed by force cannot make the other leave and drop the table", function()
     share "Shared"
     local source = must("us", 'REGION SYNC Shared {"from":"eu","to":"us"}'):match '"incarnation":(%d+)'
+    local own = must("eu", 'REGION SYNC Shared {"from":"us","to":"eu"}'):match '"incarnation":(%d+)'
     expect(0, "OK", "us", "remove", "Shared", "eu", "--force")
-    says(ask("us", 'REGION LEAVE Shared {"from":"eu","to":"us","source":%s,"drop":true}', source),
-      "Shared in us does not count eu among its regions")
+    says(ask("us", 'REGION LEAVE Shared {"from":"eu","to":"us","source":%s,"incarnation":%s,"token":1,"drop":true}',
+      source, own), "Shared in us does not count eu among its regions")
     must("us", 'PUT Shared {"P":"second"}')
+  end)
+
+  it("a request to join or leave is refused without a token or an incarnation", function()
+    share "Named"
+    local source = must("us", 'REGION SYNC Named {"from":"eu","to":"us"}'):match '"incarnation":(%d+)'
+    local own = must("eu", 'REGION SYNC Named {"from":"us","to":"eu"}'):match '"incarnation":(%d+)'
+    local view = ('"keys":"P:S","state":"active","founder":%s,"incarnation":%s,"incarnations":'):format(own, own)
+      .. ('[{"id":%s,"region":"eu","partitions":4,"state":"active"}]'):format(own)
+    for _, word in ipairs { "JOIN", "LEAVE" } do
+      for _, half in ipairs { '"token":1', view } do
+        says(ask("us", 'REGION %s Named {"from":"eu","to":"us","source":%s,%s,"drop":true}', word, source, half),
+          "the request of eu has no token or no incarnation: upgrade that region to 0.6.0 first")
+      end
+    end
+    must("us", 'PUT Named {"P":"second"}')
+    wait_for("eu", 'GET Named {"P":"second"}', "second")
+    says(must("us", 'REGION HELLO {"from":"eu","to":"us"}'), ('"release":"%s"'):format(require("perilune").version))
   end)
 
   it("regions that have removed each other by force report the split, until one rejoins", function()
@@ -278,7 +296,7 @@ describe("malformed input from another region", function()
       ['KNOW Things {"from":"us","to":"eu",' .. view .. "[]}"] = "is malformed",
       ['JOIN New {"from":"us","to":"eu",' .. view .. '[{"id":1,"region":"us","partitions":3,"state":"active"}]}'] =
         "is malformed",
-      ['JOIN New {"from":"us","to":"eu","definition":"{",' .. view ..
+      ['JOIN New {"from":"us","to":"eu","definition":"{","token":1,' .. view ..
         '[{"id":1,"region":"us","partitions":4,"state":"active"}]}'] = "ERR ",
       ['LEAVE Things {"from":"us","to":"eu","source":"all"}'] = "was dropped or replaced",
     } do

@@ -1,6 +1,5 @@
 --- `./dev release` leaves nothing out, goes on where it has stopped, and retries no failure without a change.
 local eventually = require "eventually"
-local release = require "release"
 local server = require "server"
 
 local function lines_of(text)
@@ -36,26 +35,17 @@ describe("the plan of a release", function()
     end
     assert.is_true(count > 10, plan)
   end)
-
-  it("upgrades from each older release that has clusters", function()
-    local expected = { "0.1-clusters" } -- with the rings of the next one
-    for i = 4, #release.all - 1 do expected[#expected + 1] = release.all[i].name end
-    local said = server.execute "bash -c '. tests/compatibility/release.sh && older_releases'"
-    assert.are.same(expected, lines_of(said))
-  end)
 end)
 
 -- The real runner and ctest, in a small repository whose tests and campaigns are lines of shell.
 describe("./dev release", function()
   local PLAN = [[
 sanitized  2  group     0
-upgrades   1  upgrades  0
 planted    1  sample    60
 search     1  search    0  seeds 10
 once       1  campaign  0  once
 ]]
   local GROUPS = { a = "sanitized", b = "sanitized upgrades", c = "optimized", bug = "planted" }
-  local RELEASES = "0.1-single 1 1\n0.1-clusters 2 1\n0.1-rings 3 1\n0.2.0 4 1\n0.3.0 5 1\n"
   -- Whatever runs notes its name, and then does what the file does/NAME says.
   local CHECK = '#!/bin/sh\necho "$1" >>build/ran\n[ ! -f "does/$1" ] || . "./does/$1"\n'
   local DEV = [[#!/bin/sh
@@ -97,10 +87,10 @@ esac
 
   before_each(function()
     folder = server.new_folder()
-    server.execute("cp -r --parents tests/release tests/run tests/*.awk tests/sanitizers tests/*/release.sh " .. folder)
+    server.execute("cp -r --parents tests/release tests/run tests/*.awk tests/sanitizers " .. folder)
     for path, text in pairs {
       dev = DEV, check = CHECK, source = "", ["CMakeLists.txt"] = "project(perilune VERSION 1.0.0 LANGUAGES C)\n",
-      ["tests/release/plan"] = PLAN, ["tests/release/seeds"] = "", ["tests/releases"] = RELEASES,
+      ["tests/release/plan"] = PLAN, ["tests/release/seeds"] = "",
       ["tests/times.tsv"] = "a@sanitize\tfull\t9\t1\nb@sanitize\tfull\t1\t1\n",
       ["tests/allowed-skips"] = "^a@.*: no disk\n", ["tests/compatibility/build-release"] = "#!/bin/sh\necho $1\n",
     } do write(path, text) end
@@ -113,7 +103,7 @@ esac
 
   it("lists its steps and their tests, and runs nothing", function()
     local ran, said = run "--list"
-    assert.matches("\nsanitized +2 +2 .*\nupgrades%-0.1%-clusters +1 +1 .*\nupgrades%-0.2.0 .*\nabout 7 minutes", said)
+    assert.matches("\nsanitized +2 +2 .*\nplanted +1 +1 .*\nabout 5 minutes", said)
     assert.are.equal("", ran)
     assert.matches("\n  bug\n", (select(2, run "--list planted")))
   end)
@@ -122,11 +112,11 @@ esac
     write("does/a", "echo skipped: no disk")
     write("does/b", "echo $(env | grep -E '^PL_(PREV|UPGR)' | LC_ALL=C sort | cut -d = -f 2) >>build/from")
     local ran, said, code = run()
-    assert.are.equal("a b b b bug once seeds", ran, said)
-    assert.are.equal("newest newest\n0.1-clusters 0.1-rings 1\n0.2.0 0.2.0 1\n", (shell "cat build/from"))
+    assert.are.equal("a b bug once seeds", ran, said)
+    assert.are.equal("newest\n", (shell "cat build/from"))
     assert.matches("\nSkipped:\n  a@sanitize: no disk  %(sanitized%)\n\nRun only without [^\n]*\n  c\n", said)
     assert.matches("\nsanitized +passed +2/2 .*\nonce +passed +1/1 ", said)
-    assert.matches("\n7 passed, 0 failed, 0 not run, 1 skipped\n$", said)
+    assert.matches("\n5 passed, 0 failed, 0 not run, 1 skipped\n$", said)
     assert.are.equal(0, code)
     ran, said, code = run()
     assert.are.same({ "", 0 }, { ran, code })
@@ -136,7 +126,7 @@ esac
   it("runs only the chosen steps and tests, and repeats them on request", function()
     local ran, said, code = run "sanitized -- b"
     assert.are.same({ "b", 0 }, { ran, code }, said)
-    assert.matches("\nsanitized +unfinished +1/2 .*\nonce +not run .*6 not run", said)
+    assert.matches("\nsanitized +unfinished +1/2 .*\nonce +not run .*4 not run", said)
     assert.are.equal(1, select(3, run "--table"))
     assert.are.equal("b once", (run "--again sanitized once -- b once"))
     for _, words in ipairs { "sanitize", "--fast", "sanitized -- z" } do

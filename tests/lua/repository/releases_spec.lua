@@ -6,7 +6,7 @@ local release = require "release"
 local server = require "server"
 
 local VERSION = release.version_of(server.program)
-local UPGRADING = markdown.read "docs/operate/upgrading.md" .. markdown.read "docs/reference/upgrade-steps.md"
+local UPGRADING = markdown.read "docs/operate/upgrading.md"
 
 describe("the program's version", function()
   it("is that of the Lua module and the Lua client", function()
@@ -37,12 +37,19 @@ describe("the program's version", function()
 end)
 
 describe("each release", function()
-  it("has steps in the manual, and samples of its formats", function()
+  it("has samples of its formats", function()
     assert.is_true(#release.all >= 4)
     for _, earlier in ipairs(release.all) do
-      assert.is_string(markdown.section(UPGRADING, "From " .. earlier.name))
       for format in earlier.formats:gmatch "%d+" do assert(lfs.attributes("tests/formats/" .. format)) end
     end
+  end)
+end)
+
+describe("the previous release", function()
+  it("has steps in the manual, and is the oldest peer", function()
+    local name = release.all[#release.all].name
+    assert.is_string(markdown.section(UPGRADING, "From " .. name))
+    assert.are.equal(name, markdown.read("server/base/oldest_peer.h"):match 'PL_OLDEST_PEER_RELEASE "(.-)"')
   end)
 end)
 
@@ -83,7 +90,7 @@ describe("the released names", function()
     assert.is_true(offered["verb PUT"])
 
     local steps = markdown.read("CHANGELOG.md"):match "\n## (.-)\n## "
-      .. markdown.read("docs/operate/upgrading.md"):match "\n## From (.-)\n## "
+      .. UPGRADING:match "\n## From (.-)\n## "
     for _, name in ipairs(missing(offered, released)) do
       local word = name:match "^flag %S+ (.*)" or name:match "^metric %S+ (%S+)" or name:match "^%S+ (.*)"
       assert(steps:gsub("%s+", " "):find(word, 1, true), "neither the changelog nor the upgrade's steps name " .. name)

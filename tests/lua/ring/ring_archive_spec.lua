@@ -3,7 +3,6 @@ local archive = require "archive"
 local cluster = require "cluster"
 local eventually = require "eventually"
 local line_client = require "line_client"
-local release = require "release"
 local ring = require "ring"
 local server = require "server"
 local stores = require "store"
@@ -164,19 +163,18 @@ describe("the archive #long", function()
     end)
   end)
 
-  local previous = os.getenv "PL_PREVIOUS_RING"
-  if previous and not release.is_before(previous, "0.2.0") then
+  local previous = os.getenv "PL_PREVIOUS"
+  if previous then
     it("restores the times before, during and after the upgrade of six nodes and their archiver #upgrade", function()
-      local addresses, moments, compresses = {}, {}, not release.is_before(previous, "0.3.0")
+      local addresses, moments = {}, {}
       for i = 1, 6 do
         addresses[i], ring.programs["n" .. i] = cluster.free_address(), previous
         local flags = i == 1 and { "--ring", "--bootstrap-expect", "1" } or {}
-        if compresses then table.move({ "--compress", "on" }, 1, 2, #flags + 1, flags) end
-        ring.start("n" .. i, "--listen", addresses[i], table.unpack(flags))
+        ring.start("n" .. i, "--listen", addresses[i], "--compress", "on", table.unpack(flags))
       end
       assert.is_true(#ring.wait_for_balance("n1", 6).groups > 1)
       local documents = put_documents()
-      if compresses then expect_compressed() end
+      expect_compressed()
       store.archiver = previous
       local archiver = store:start(table.concat(addresses, ","))
       store:wait_for_log "archived a base"
@@ -198,10 +196,6 @@ describe("the archive #long", function()
         ring.start(name)
         cluster.wait_until_safe(name)
         if i == 3 then mark_moment "n1" end
-      end
-      if release.is_before(previous, "0.3.0") then -- A later release has founded the ring with ring-transactions.
-        cluster.wait_until("the ring can upgrade", function() return cluster.ask("n1", "RING").can_upgrade end)
-        ring.must("n1", "RING UPGRADE")
       end
       mark_moment "n2"
       store:stop(archiver)

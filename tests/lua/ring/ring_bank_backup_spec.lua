@@ -2,7 +2,6 @@
 local cluster = require "cluster"
 local line_client = require "line_client"
 local mount = require "mount"
-local release = require "release"
 local ring = require "ring"
 local server = require "server"
 
@@ -294,7 +293,7 @@ describe("a bank in a ring", function()
     if not previous then return end
     server.remove(folder .. "/restored")
     says(server.execute(("%s restore %s/backup %s/restored"):format(server.quote(previous), folder, folder)),
-      release.is_before(previous, "0.1-rings") and "as of" or "the backup is not of one moment")
+      "the backup is not of one moment")
     expect_rebuilt_indexes(total_of(1000), previous)
   end)
 end)

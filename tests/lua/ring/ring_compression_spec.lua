@@ -36,7 +36,7 @@ describe("compression in a ring", function()
     assert.is_nil(nodes.n2:shell("-c", "STATS"):find '"compression"')
   end)
 
-  local previous = os.getenv "PL_PREVIOUS_RING"
+  local previous = os.getenv "PL_PREVIOUS"
   if previous then
     it("lets nodes of the previous release join #upgrade", function()
       ring.programs.n1 = previous -- That release cannot join a ring that this one has founded.

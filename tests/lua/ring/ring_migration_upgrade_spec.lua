@@ -3,12 +3,11 @@
 local cluster = require "cluster"
 local eventually = require "eventually"
 local line_client = require "line_client"
-local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
 
-local PREVIOUS = os.getenv "PL_PREVIOUS_RING"
+local PREVIOUS = os.getenv "PL_PREVIOUS"
 local NAMES, KEYS, ITEMS = { "n1", "n2", "n3" }, 16, 80
 -- The migration fails for the first item of each partition key until the test deletes it. So the walk waits there.
 local MODULE = [[
@@ -30,8 +29,7 @@ end }]]
 
 describe("a migration during a rolling upgrade #direct", function()
   it("migrates each item once", function()
-    if not PREVIOUS then return pending "PL_PREVIOUS_RING names no older server" end
-    if release.is_before(PREVIOUS, "0.2.0") then return pending "releases before 0.2.0 cannot read so many items" end
+    if not PREVIOUS then return pending "PL_PREVIOUS names no older server" end
     local scripts = scratch.scripts { ["numbers.lua"] = MODULE:format "" }
     local _, nodes = ring.open("--voters", "3", "--partitions", "8", "--scripts", scripts)
     finally(function() ring.close() scratch.clean() end)

@@ -2,7 +2,6 @@
 local cluster = require "cluster"
 local line_client = require "line_client"
 local problems = require "problems"
-local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -102,31 +101,15 @@ describe("PROBLEMS in a cluster without a ring", function()
   end)
 end)
 
-describe("PROBLEMS with a node of an older release #long", function()
-  it("names it, sends it no request, and is complete after its upgrade #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then return pending "it needs PL_PREVIOUS_RING" end
+describe("PROBLEMS with a node of the previous release #long", function()
+  it("is complete #upgrade", function()
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then return pending "it needs PL_PREVIOUS" end
     local _, nodes = ring.open()
     finally(ring.close)
     ring.programs.n1 = previous
     ring.start_in_zones(3)
     ring.wait_for_rest("n2", 3)
-    if release.version_of(previous) >= "0.5" then return problems.wait_for(nodes.n3, "") end
-    for _, leader in ipairs { "n1", "n2" } do
-      cluster.lead(leader)
-      for i = 1, 3 do ring.must("n" .. i, ('CREATE By%s_%d {"partition_key":"P:S"}'):format(leader, i)) end
-      for _, request in ipairs { "PROBLEMS", "PROBLEMS LOG" } do
-        cluster.wait_until("n1 is named", function()
-          local _, ending, said = problems.ask(nodes.n3, request)
-          return ending.incomplete == "n1 runs an older release" and ending.unanswered[1] == "n1", said
-        end)
-      end
-    end
-    assert.matches("n1 runs an older", (server.run("top", "--connect", nodes.n1.address, "--interval", "0.1")))
-    assert.does_not.match("no known form", cluster.logs())
-    cluster.stop "n1"
-    ring.programs.n1 = nil
-    ring.start "n1"
     problems.wait_for(nodes.n3, "")
   end)
 end)

@@ -1,5 +1,5 @@
 --- A bank on a ring whose procedures take every way to a commit together: direct runs, runs on workers, shared locks,
--- reservations and tokens. The upgrade needs PL_PREVIOUS_RING, the path of an earlier release's server.
+-- reservations and tokens. The upgrade needs PL_PREVIOUS, the path of an earlier release's server.
 local archive = require "archive"
 local cluster = require "cluster"
 local line_client = require "line_client"
@@ -9,7 +9,7 @@ local server = require "server"
 local surroundings = require "surroundings"
 local trio = require "trio"
 
-local PREVIOUS = os.getenv "PL_PREVIOUS_RING"
+local PREVIOUS = os.getenv "PL_PREVIOUS"
 local NAMES, ACCOUNTS, BALANCE = { "n1", "n2", "n3" }, 6, 1000
 local ROUNDS = tonumber(os.getenv "PL_ROUNDS") or 1
 local must = ring.must
@@ -353,7 +353,7 @@ describe("the calls of a bank on a ring are serializable and happen once #long",
     expect_one_receipt_for_each_call()
   end)
 
-  if not PREVIOUS then return pending "upgrades need PL_PREVIOUS_RING #long" end
+  if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
 
   it("while the nodes are upgraded one at a time #direct #upgrade", function()
     open_bank(PREVIOUS)

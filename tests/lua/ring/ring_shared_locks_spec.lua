@@ -3,7 +3,6 @@ local cluster = require "cluster"
 local line_client = require "line_client"
 local markdown = require "markdown"
 local recovery = require "recovery"
-local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -223,23 +222,15 @@ describe("shared locks in a ring", function()
     expect_total(table.concat(items))
   end)
 
-  it("wait for the upgrade of the last node, without any error #long #direct #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then pending "it needs PL_PREVIOUS_RING" end
+  it("go on during an upgrade, without any error #long #direct #upgrade", function()
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then pending "it needs PL_PREVIOUS" end
     found({ ["accounts.lua"] = BANK }, 2, 2, { n1 = previous, n2 = previous })
     cluster.stop "n1"
     ring.programs.n1 = nil
     ring.start "n1"
     ring.wait_for_balance("n1", 2)
-    if release.is_before(previous, "0.2.0") then
-      cluster.wait_until("the calls have contended", function()
-        pay_all()
-        return cluster.ask("n1", "STATS").lock_waits > 200
-      end)
-      assert.are.equal(0, shared_adds "n1")
-    else
-      pay_until_shared() -- that release has shared locks, so nothing waits
-    end
+    pay_until_shared()
     expect_payments()
     cluster.stop "n2"
     ring.programs.n2 = nil

@@ -1,6 +1,5 @@
 --- A node that has lost the lead waits before it gets it back. tests/unit/storage/lead_record_test.c has the times.
 local cluster = require "cluster"
-local release = require "release"
 local ring = require "ring"
 local server = require "server"
 
@@ -91,9 +90,8 @@ describe("A node of a ring that loses the lead", function()
   end)
 
   it("is not blamed for it either if it runs an older release #long #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then return pending "it needs PL_PREVIOUS_RING" end
-    if release.is_before(previous, "0.3.0") then return pending "releases before 0.3.0 cannot open a new ring" end
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then return pending "it needs PL_PREVIOUS" end
     start_ring()
     ring.programs[home] = previous
     cluster.stop(home)

@@ -1,7 +1,6 @@
 --- A ring of real nodes under load: it places, repairs and drains its replicas, and any node answers.
 local cluster = require "cluster"
 local lfs = require "lfs"
-local release = require "release"
 local ring = require "ring"
 local server = require "server"
 
@@ -194,7 +193,7 @@ describe("perilune ring on #long", function()
     end)
   end
 
-  it("follows an upgrade under load, which can be undone until then #upgrade", function()
+  it("follows an upgrade under load, which can be undone #upgrade", function()
     folder, nodes = ring.open()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then pending "it needs PL_PREVIOUS" end
@@ -209,14 +208,6 @@ describe("perilune ring on #long", function()
     ring.programs = { n1 = previous, n2 = previous, n3 = previous }
     start_three()
     for _, name in ipairs { "n2", "n3" } do restart(name) end
-    local lacks_rings = release.is_before(previous, "0.1-rings")
-    if lacks_rings then
-      for _, leader in ipairs { "n1", "n2" } do
-        cluster.lead(leader)
-        assert.are.equal(1, ring.wait_for_answer("n3", "ring on", "n1 runs an older release: upgrade all nodes first"))
-      end
-      assert.are.equal(1, ring.wait_for_answer("n1", "ring on", "runs an older release: upgrade all nodes first"))
-    end
     restart "n1"
     for _, name in ipairs { "n1", "n2", "n3" } do restart(name, previous) end
     for _, name in ipairs { "n1", "n2", "n3" } do restart(name) end
@@ -228,14 +219,7 @@ describe("perilune ring on #long", function()
     ring.stop_writers(true)
     expect_items "n4"
     cluster.stop "n1"
-    if lacks_rings then
-      local serve = "timeout 60 %s serve --listen 127.0.0.1:0 --http off --peer 127.0.0.1:0 --data %s/n1"
-      local said, code = server.execute(serve:format(previous, folder))
-      says(said, "format 4")
-      assert.is_true(code ~= 0 and code ~= 124)
-    else
-      ring.programs.n1 = previous
-    end
+    ring.programs.n1 = previous
     ring.start "n1"
     ring.wait_for_balance("n1", 4)
     expect_items "n1"

@@ -1,8 +1,7 @@
---- Tokens that are stored with their items, behind a pointer. The upgrade needs PL_PREVIOUS_RING.
+--- Tokens that are stored with their items, behind a pointer. The upgrade needs PL_PREVIOUS.
 local archive = require "archive"
 local cluster = require "cluster"
 local line_client = require "line_client"
-local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -323,9 +322,9 @@ describe("tokens in a ring #long #direct", function()
     expect_once("a", replies, total)
   end)
 
-  it("count once across an upgrade, which enables pointers only on request #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then return pending "it needs PL_PREVIOUS_RING" end
+  it("count once across an upgrade #upgrade", function()
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then return pending "it needs PL_PREVIOUS" end
     local function restart(name, program)
       cluster.stop(name)
       ring.programs[name] = program
@@ -337,24 +336,13 @@ describe("tokens in a ring #long #direct", function()
     end
     found(previous)
     local old = use("old", keys[2])
-    local lacks_pointers = release.is_before(previous, "0.3.0") -- A later release founds a ring with them.
     restart "n1"
-    if lacks_pointers then
-      assert.matches("^ERR", client:ask "RING UPGRADE")
-      says(server.run("ring", "upgrade", "--connect", nodes.n2.address), "perilune node list shows their releases")
-    end
     local mixed = use("mixed", keys[2])
     restart "n2"
     local new = use("new", keys[2])
     restart("n2", previous)
     expect_once("new", new, 3 * TOKENS)
     restart "n2"
-    if lacks_pointers then
-      cluster.wait_until("own items still get stored locks", function() return not has_own_items() end)
-      says(run("ring", "--connect", nodes.n1.address), "perilune ring upgrade")
-      run("ring", "upgrade", "--connect", nodes.n2.address)
-    end
-    assert.is_nil(cluster.ask("n1", "RING").can_upgrade)
     local total = use_until_local() + 3 * TOKENS
     cluster.wait_until("own items need no stored lock", has_own_items)
     for round, replies in pairs { old = old, mixed = mixed, new = new } do expect_once(round, replies, total) end

@@ -5,8 +5,6 @@ local regions = require "regions"
 local scratch = require "scratch"
 local server = require "server"
 
-local PREVIOUS = os.getenv "PL_PREVIOUS"
-if PREVIOUS and require("release").version_of(PREVIOUS) ~= "0.5.0" then PREVIOUS = nil end
 local WARNING = "an index may have missed an edit of another module"
 
 local function helpers(mark)
@@ -112,7 +110,6 @@ describe("regions with such an index #long", function()
       :gsub("migrations = .-end } },", "")
     scratch.write_scripts(scripts, { ["posts.lua"] = posts })
     regions.open { us = {}, eu = {} }
-    regions.programs.us = PREVIOUS
     regions.start("--scripts", scripts)
     scratch.write_scripts(scripts, { ["posts.lua"] = posts .. " -- edited" })
     regions.wait_for("us", "RELOAD", "OK")
@@ -128,10 +125,10 @@ describe("such an index whose stored hash covers only its own files #direct", fu
   local posts = MODULES["posts.lua"]:gsub("post.Title:slug%(%)", 'string.slug and %0 or "a-"')
   local folder, scripts, node
 
-  local function start(program)
+  local function start()
     if node then assert.are.equal(0, node:stop()) end
     node = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http 127.0.0.1:0 " ..
-      "--scripts %s --data %s/data 2>%s/log"):format(program, scripts, folder, folder)))
+      "--scripts %s --data %s/data 2>%s/log"):format(server.program, scripts, folder, folder)))
   end
 
   local function ask(line) return (node:shell("-c", line)) end
@@ -152,18 +149,18 @@ describe("such an index whose stored hash covers only its own files #direct", fu
   local function assert_full_hash_is_stored()
     assert.is_nil(check_reload():find(WARNING))
     scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "d" })
-    start(server.program)
+    start()
     await_slug "d-"
     assert.is_nil(read "log":find(WARNING))
   end
 
-  -- Without the previous release, the index begins before any module makes an addition, which stores the same hash.
+  -- The index begins before any module makes an addition, which stores the same hash as releases before 0.6.0 did.
   -- No server reads the last edit before the test begins, so a rebuild would show in the entry.
   before_each(function()
     folder, scripts, node = scratch.directory(), scratch.scripts(MODULES), nil
     scratch.write_scripts(scripts, { ["posts.lua"] = posts })
-    if not PREVIOUS then scratch.write_scripts(scripts, { ["helpers.lua"] = EMPTY, ["tidy.lua"] = EMPTY }) end
-    start(PREVIOUS or server.program)
+    scratch.write_scripts(scripts, { ["helpers.lua"] = EMPTY, ["tidy.lua"] = EMPTY })
+    start()
     assert.are.equal("OK\n", ask 'PUT Posts {"Id":1,"Title":"-"}')
     scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "b", ["tidy.lua"] = tidy "" })
   end)
@@ -172,22 +169,22 @@ describe("such an index whose stored hash covers only its own files #direct", fu
     scratch.clean()
   end)
 
-  it("is not rebuilt by an upgrade or by going back, and no migration runs again", function()
+  it("is not rebuilt by a restart, and no migration runs again", function()
     local described = ask "DESCRIBE Posts"
-    for _, program in ipairs { server.program, PREVIOUS or server.program, server.program } do
-      start(program)
+    for _ = 1, 2 do
+      start()
       assert.are.equal("OK\n", ask "RELOAD")
       assert.are.equal(described, ask "DESCRIBE Posts")
       assert.matches('"Slug":"a-"', ask "SCAN Posts/BySlug", 1, true)
       assert.is_nil(ask "SCAN Posts":find "Runs")
     end
     local said, code = server.execute(("%s backup --connect %s %s/copy && %s check %s/copy")
-      :format(server.program, node.address, folder, PREVIOUS or server.program, folder))
+      :format(server.program, node.address, folder, server.program, folder))
     assert.are.equal(0, code, said)
   end)
 
   it("is named in a warning, whose advice rebuilds it", function()
-    start(server.program)
+    start()
     assert.matches(WARNING .. "[^\n]*table Posts, index BySlug[^\n]*add a comment to posts.lua", read "log")
     assert.is_nil(read "log":find "index Pinned")
     assert.matches("add a comment to posts.lua", check_reload())
@@ -198,7 +195,7 @@ describe("such an index whose stored hash covers only its own files #direct", fu
   end)
 
   it("follows an edit that a reload sees", function()
-    start(server.program)
+    start()
     scratch.write_scripts(scripts, { ["helpers.lua"] = helpers "c" })
     assert.are.equal("OK\n", ask "RELOAD")
     await_slug "c-"

@@ -144,7 +144,6 @@ local function specify(edition)
   it("have the same results in the previous release #long #upgrade", function()
     local previous, folder = os.getenv "PL_PREVIOUS", scratch.directory()
     if not previous then return pending "it needs PL_PREVIOUS" end
-    if require("release").is_before(previous, "0.3.0") then return end -- which lacks some of these options
     local node = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http off --data %s/data " ..
       "--scripts %s --trigger-time-ms 120000 --script-time-ms 1000 2>%s/log")
       :format(server.quote(previous), folder, scratch.scripts(files), folder)))

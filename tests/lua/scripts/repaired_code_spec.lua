@@ -1,6 +1,5 @@
 --- Lua before 5.4.8 compiles `upvalue[a < b]` wrongly. What the log says about the repair, and what an upgrade does.
 local eventually = require "eventually"
-local release = require "release"
 local scratch = require "scratch"
 local server = require "server"
 
@@ -83,7 +82,7 @@ describe("code that Lua compiles wrongly", function()
     assert.are.equal(2, select(2, logged(INDEX):gsub("index Same", "")))
   end)
 
-  if not PREVIOUS or release.is_before(PREVIOUS, "0.5.0") then return end
+  if not PREVIOUS then return end
 
   it("makes an upgrade rebuild no index and repeat no migration #long #upgrade", function()
     write ""
@@ -95,7 +94,7 @@ describe("code that Lua compiles wrongly", function()
       local said = ask "DESCRIBE Entries"
       return not said:find "items_done" and ask "SCAN Entries/ByAmount":find '"Amount":%-4', said
     end)
-    running:shell("-c", 'PUT Pinned {"Id":1}') -- 0.5.0 fails to compute its entry, or computes a wrong one
+    running:shell("-c", 'PUT Pinned {"Id":1}')
     local function state() return ask "SCAN Entries" .. ask "SCAN Entries/ByKind" .. ask "SCAN Pinned/Same" end
     local before = state()
 

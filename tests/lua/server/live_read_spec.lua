@@ -235,7 +235,6 @@ describe("a live read #direct", function()
   it("never runs as a plain call on a node of the previous release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "PL_PREVIOUS is not set" end
-    previous = os.getenv "PL_PREVIOUS_RING" or previous -- 0.1-clusters has no rings
     local _, nodes = ring.open("--voters", "1", "--partitions", "8", "--scripts", scratch.scripts { ["rooms.lua"] = [[
       return { table = "Rooms", partition_key = "Id:S",
         procedures = { writes = function(db, key)
@@ -248,22 +247,15 @@ describe("a live read #direct", function()
     ring.wait_for_balance("n1", 3)
     ring.start_in_zones(4)
     local client <close> = line_client.connect(nodes.n4.address)
-    local old <close> = line_client.connect(nodes.n1.address)
-    local help = old:ask "CALL" -- the error has the grammar
     for _, groups in ipairs { 1, 2 } do -- the first gets a line, and the others an operation
       ring.must("n1", "RING GROUPS " .. groups)
       cluster.wait_until("the groups are in balance", function()
         local now = cluster.ask("n4", "RING")
         return now.balanced and #now.groups == groups, now.step
       end)
-      local refusals = 0
       for id = 1, 30 do
-        local said = client:ask('CALL writes {"Id":"%d"} SEEN "" WAIT %d', id, id % 2)
-        local is_refused = said:find(groups == 1 and "found .?SEEN" or "same build")
-        assert(is_refused or said:find "cannot write", said)
-        refusals = refusals + (is_refused and 1 or 0)
+        assert.matches("cannot write", client:ask('CALL writes {"Id":"%d"} SEEN "" WAIT %d', id, id % 2))
       end
-      assert.are.equal(help:find "SEEN" == nil, refusals > 0)
     end
     assert.are.equal("OK", client:ask 'GET Rooms {"Id":"written"} CONSISTENT')
   end)

@@ -4,7 +4,6 @@ local line_client = require "line_client"
 local mount = require "mount"
 local perilune = require "perilune"
 local polling = require "polling"
-local release = require "release"
 local server = require "server"
 
 local says = cluster.says
@@ -401,9 +400,9 @@ describe("sorted runs in a cluster #long #direct", function()
     assert.are.equal(2000, count "Things")
   end)
 
-  local released = os.getenv "PL_PREVIOUS_RING"
-  if released and not release.is_before(released, "0.1-console") then
-    it("are read by a release that has them #upgrade", function()
+  local released = os.getenv "PL_PREVIOUS"
+  if released then
+    it("are read by the previous release #upgrade", function()
       join "n1"
       client = line_client.connect(nodes.n1.address)
       fill("Things", 1000)
@@ -415,39 +414,5 @@ describe("sorted runs in a cluster #long #direct", function()
       check()
       assert.are.equal(1000, count "Things")
     end)
-    return -- the tests below need a release without sorted runs
   end
-
-  it("wait for --runs on in a new node of an earlier release's cluster #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then return pending "it needs PL_PREVIOUS_RING" end
-    join("n1", previous)
-    cluster.stop "n1"
-    join "n1"
-    join "n2"
-    client = line_client.connect(nodes.n1.address)
-    fill("Things", 1000)
-    check()
-    await("it asks for the setting", function()
-      return server.execute(("grep -rlas 'n2/data/0.mdb is large: start with --runs on' %s"):format(folder)) ~= ""
-    end)
-    assert.is_false(has_feature "n2")
-  end)
-
-  it("wait until all nodes have them #upgrade", function()
-    local previous = os.getenv "PL_PREVIOUS_RING"
-    if not previous then return pending "it needs PL_PREVIOUS_RING" end
-    join "n1"
-    join("n2", previous)
-    join "n3"
-    cluster.wait_until_safe "n1"
-    cluster.lead "n1"
-    client = line_client.connect(nodes.n1.address)
-    fill("Things", 1000)
-    check()
-    assert.is_false(has_feature "n1")
-    cluster.stop "n2"
-    join "n2"
-    await("the store has runs", function() return stat "sorted_runs" > 0 end)
-  end)
 end)

@@ -72,9 +72,7 @@ void __wrap_pl_neighbours_look(struct pl_neighbours *neighbours, struct pl_roste
     out->now_ms = 1;
     out->standing.members = (struct pl_members){ .voter_count = 2, .voters = { 1, 2 } };
     for (uint16_t i = 0; i < 2; i++)
-        out->each[i] = (struct pl_roster_node){
-            .node = i + 1, .connected = true, .status_ms = 1, .status.takes_roll_calls = true
-        };
+        out->each[i] = (struct pl_roster_node){ .node = i + 1, .connected = true, .status_ms = 1 };
 }
 
 static void count_finding(struct pl_replica_comparison *comparison, enum pl_comparison_finding finding,

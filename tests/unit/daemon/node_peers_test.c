@@ -2,6 +2,7 @@
 /* Three nodes of a cluster in one process, with all their threads, and real links between them. */
 #include "daemon/peers/peers.h"
 
+#include "base/oldest_peer.h"
 #include "rig.h"
 #include "test.h"
 
@@ -107,12 +108,14 @@ static void member_init(struct member *m, uint8_t number)
                                                           .state = m },
                                            .address = address };
     m->rig.cluster = &m->options;
-    m->links = (struct pl_peers_options){ .self = { .directory = { number }, .node = number },
-                                          .listen = { .host = "127.0.0.1" },
-                                          .secrets = &secrets,
-                                          .clock = pl_clock_system(),
-                                          .random = pl_random_system(),
-                                          .events = { .received = received, .posted = posted, .state = m } };
+    m->links = (struct pl_peers_options){
+        .self = { .directory = { number }, .features = PL_OLDEST_PEER_FEATURE, .node = number },
+        .listen = { .host = "127.0.0.1" },
+        .secrets = &secrets,
+        .clock = pl_clock_system(),
+        .random = pl_random_system(),
+        .events = { .received = received, .posted = posted, .state = m }
+    };
     memcpy(m->links.self.cluster, cluster_id, sizeof cluster_id);
     snprintf(m->links.self.name, sizeof m->links.self.name, "n%u", number);
     snprintf(m->links.self.address, sizeof m->links.self.address, "10.0.0.%u:7890", number);

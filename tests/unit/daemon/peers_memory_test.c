@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/peers/peers.h"
 
+#include "base/oldest_peer.h"
 #include "failing_crypto.h"
 #include "test.h"
 #include "wrapped_allocation.h"
@@ -42,13 +43,15 @@ static void received(void *state, struct pl_group_message *message)
 
 static struct member prepared(struct member *member, uint8_t number, bool secret)
 {
-    struct member made = { .options = { .self = { .directory = { number }, .node = number },
-                                        .listen = { .host = "127.0.0.1" },
-                                        .secrets = secret ? &secrets : NULL,
-                                        .heartbeat_ms = HEARTBEAT_MS,
-                                        .clock = pl_clock_system(),
-                                        .random = pl_random_system(),
-                                        .events = { .received = received, .state = member } } };
+    struct member made = {
+        .options = { .self = { .directory = { number }, .features = PL_OLDEST_PEER_FEATURE, .node = number },
+                     .listen = { .host = "127.0.0.1" },
+                     .secrets = secret ? &secrets : NULL,
+                     .heartbeat_ms = HEARTBEAT_MS,
+                     .clock = pl_clock_system(),
+                     .random = pl_random_system(),
+                     .events = { .received = received, .state = member } }
+    };
 
     snprintf(made.options.self.name, sizeof made.options.self.name, "n%u", number);
     return made;

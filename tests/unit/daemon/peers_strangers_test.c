@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "base/oldest_peer.h"
 #include "daemon/peers/peers.h"
 #include "protocol/net/link.h"
 
@@ -29,13 +30,15 @@ static void received(void *state, struct pl_group_message *message)
 static void stage_open_with(struct stage *stage,
                             int (*admit)(void *, const struct pl_hello *, struct pl_reason *))
 {
-    struct pl_peers_options options = {
-        .self = { .cluster = { 7 }, .directory = { 1 }, .node = 1, .name = "n1" },
-        .listen = { .host = "127.0.0.1" },
-        .clock = pl_clock_system(),
-        .random = pl_random_system(),
-        .events = { .received = received, .admit = admit, .state = stage }
-    };
+    struct pl_peers_options options = { .self = { .cluster = { 7 },
+                                                  .directory = { 1 },
+                                                  .features = PL_OLDEST_PEER_FEATURE,
+                                                  .node = 1,
+                                                  .name = "n1" },
+                                        .listen = { .host = "127.0.0.1" },
+                                        .clock = pl_clock_system(),
+                                        .random = pl_random_system(),
+                                        .events = { .received = received, .admit = admit, .state = stage } };
 
     *stage = (struct stage){ 0 };
     stage->logger.out = tmpfile();
@@ -139,9 +142,12 @@ static char told_address[PL_ADDRESS_TEXT_MAX]; /* where strangers say that they 
 /* It says that it is node `number`, by the link for `use`. */
 static struct stranger greeting(struct stage *stage, uint8_t number, enum pl_link_use use)
 {
-    struct pl_hello hello = {
-        .use = use, .cluster = { 7 }, .directory = { number }, .run = 1, .node = number
-    };
+    struct pl_hello hello = { .use = use,
+                              .cluster = { 7 },
+                              .directory = { number },
+                              .features = PL_OLDEST_PEER_FEATURE,
+                              .run = 1,
+                              .node = number };
     struct stranger stranger = come(stage);
     struct pl_buf payload = { 0 };
 
@@ -255,7 +261,12 @@ static void who_is_silent_is_given_up(void)
 /* Its first byte comes after 2.5 s, and its last one when a caller that came at the same time has been given up. */
 static void a_slow_handshake_goes_on_while_it_makes_progress(void)
 {
-    struct pl_hello hello = { .cluster = { 7 }, .directory = { 2 }, .run = 1, .node = 2, .name = "n2" };
+    struct pl_hello hello = { .cluster = { 7 },
+                              .directory = { 2 },
+                              .features = PL_OLDEST_PEER_FEATURE,
+                              .run = 1,
+                              .node = 2,
+                              .name = "n2" };
     struct pl_buf payload = { 0 }, bytes = { 0 };
     struct stranger slow, mute;
     struct stage stage;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/peers/peers.h"
 
+#include "base/oldest_peer.h"
 #include "test.h"
 
 #include <pthread.h>
@@ -60,7 +61,9 @@ static void prepare(struct member *member, uint8_t number)
                                             .secrets = &secrets,
                                             .clock = pl_clock_system(),
                                             .random = pl_random_system() } };
-    member->options.self = (struct pl_hello){ .cluster = { 7 }, .directory = { number }, .node = number };
+    member->options.self = (struct pl_hello){
+        .cluster = { 7 }, .directory = { number }, .features = PL_OLDEST_PEER_FEATURE, .node = number
+    };
     snprintf(member->options.self.name, sizeof member->options.self.name, "n%u", number);
     member->logger.out = open_memstream(&member->said, &member->said_len);
     member->options.logger = &member->logger;
@@ -484,6 +487,10 @@ static void who_does_not_belong_here_is_refused_with_a_sentence_on_both_sides(vo
     check_refused(&a, &c, "n3 and n2 both are number 2 of the cluster");
     prepare(&c, 2);
     check_refused(&a, &c, "the data directory of n2 is a copy");
+    prepare(&c, 3);
+    c.options.self.features = pl_features_supported() & ~(pl_feature_set)PL_OLDEST_PEER_FEATURE;
+    strcpy(c.options.self.release, "0.5.0");
+    check_refused(&a, &c, "node n3 runs 0.5.0: upgrade all nodes to " PL_OLDEST_PEER_RELEASE " first");
     prepare(&c, 3);
     c.options.secrets = &others;
     check_refused(&a, &c, "another cluster secret");

@@ -459,7 +459,7 @@ static void a_node_votes_when_all_that_run_have_accepted_it(void)
 
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     n2->status_ms = BEGAN_MS;
-    n2->status = (struct pl_status){ .takes_roll_calls = true, .ring.version = 5 };
+    n2->status = (struct pl_status){ .ring.version = 5 };
     hear_answer(roster, 2, BEGAN_MS - 1);
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     hear_answer(roster, 2, BEGAN_MS);
@@ -482,7 +482,7 @@ static void a_node_votes_when_all_that_run_have_accepted_it(void)
     roster->ring.version = 6;
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 0, links, 1));
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
-    n2->status.takes_roll_calls = false;
+    hear_answer(roster, 2, roster->now_ms);
     CHECK(!pl_roll_call_admit(&admission, roster, &(struct pl_replica_report){ .id = 10, .group = 1 }, 1,
                               links, 1));
     CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
@@ -516,7 +516,9 @@ static void an_only_voter_listens_for_nodes_that_it_has_never_met(void)
     CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
     roster->standing.members.voter_count = 1;
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
-    n2->status_ms = BEGAN_MS; /* of a release that has accepted it by sending that */
+    n2->status_ms = BEGAN_MS;
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
+    hear_answer(roster, 2, BEGAN_MS);
     CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
     n2->status_ms = 0;
     roster->now_ms += 2000;
@@ -575,7 +577,7 @@ static void an_answer_from_before_a_restart_of_the_machine_does_not_count(void)
     struct pl_roster *roster = ring_roster();
     struct pl_roster_node *n2 = pl_roster_find_or_add(roster, 2);
 
-    n2->status.takes_roll_calls = true;
+    n2->status_ms = BEGAN_MS;
     hear_answer(roster, 2, BEGAN_MS + 1);
     CHECK(!pl_roll_call_has_answered(n2, BEGAN_MS));
     hear_answer(roster, 2, BEGAN_MS);
@@ -724,25 +726,26 @@ static bool lacks_proof(const struct pl_roster *roster, const char *sentence)
     return pl_reach_check_proofs(roster, BEGAN_MS, &why) != 0 && strcmp(why.text, sentence) == 0;
 }
 
-/* n3 runs a release that does not test its links. */
 static void links_count_only_if_they_have_worked_since_the_question(void)
 {
     struct pl_roster roster = healthy();
     struct pl_roster_node *n2 = pl_roster_find_or_add(&roster, 2), *n3 = pl_roster_find_or_add(&roster, 3);
 
-    roster.now_ms = n2->status_ms = BEGAN_MS;
+    roster.now_ms = n2->status_ms = n2->answered_ms = n3->answered_ms = BEGAN_MS;
     n3->status_ms = BEGAN_MS - 1;
     pl_reach_note_link(n2, BEGAN_MS - 1);
     CHECK(lacks_proof(&roster, "n1 cannot reach n2"));
     pl_reach_note_link(n2, BEGAN_MS);
     pl_reach_note_link(n3, BEGAN_MS);
-    CHECK(lacks_proof(&roster, "n1 cannot reach n3"));
-    n3->status_ms = BEGAN_MS;
     hear_links(&roster, n2, BEGAN_MS - 1, 0);
     CHECK(lacks_proof(&roster, "n2 cannot reach all other nodes"));
     hear_links(&roster, n2, BEGAN_MS, 3);
     CHECK(lacks_proof(&roster, "n2 cannot reach n3"));
     hear_links(&roster, n2, BEGAN_MS, 9); /* that node is not heard here either */
+    CHECK(lacks_proof(&roster, "n1 cannot reach n3"));
+    n3->status_ms = BEGAN_MS;
+    CHECK(lacks_proof(&roster, "n3 cannot reach all other nodes"));
+    hear_links(&roster, n3, BEGAN_MS, 9);
     CHECK(pl_reach_check_proofs(&roster, BEGAN_MS, NULL) == 0);
 }
 
