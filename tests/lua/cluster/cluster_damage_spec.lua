@@ -99,13 +99,15 @@ describe("a node with damaged files", function()
     cluster.start(name)
   end
 
-  before_each(function()
-    programs = {}
+  local function found(program)
+    programs = { n1 = program, n2 = program, n3 = program }
     folder, nodes = cluster.open(function(name, line)
       return "exec " .. server.quote(programs[name] or server.program) .. line:sub(#server.quote(server.program) + 1)
     end)
     cluster.start_three()
-  end)
+  end
+
+  before_each(function() found() end)
   after_each(cluster.close)
 
   it("finds that in the background, although nobody reads the item #long", function()
@@ -222,11 +224,9 @@ describe("a node with damaged files", function()
   it("is rebuilt from nodes of the previous release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "PL_PREVIOUS is not set" end
-    for _, name in ipairs { "n2", "n3" } do
-      cluster.stop(name)
-      programs[name] = previous
-      cluster.start(name)
-    end
+    cluster.close()
+    found(previous)
+    programs.n1 = nil
     put()
     restart_as_leader "n1"
     damage "n1/data"

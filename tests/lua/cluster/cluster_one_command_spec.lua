@@ -193,12 +193,10 @@ describe("nodes of a platform #long", function()
     cluster.wait_for("n4", "rebuilt this replica")
   end)
 
-  it("found a cluster from the one directory with data, whatever its name #upgrade", function()
+  it("found a cluster from the one directory with data, whatever its name", function()
     make_single "n3"
     make_single "n4"
-    local previous = os.getenv "PL_PREVIOUS"
-    if previous then flags = "" end -- An older release cannot join a new ring.
-    launch("n1 n2", previous)
+    launch "n1 n2"
     flags = flags .. " --found"
     start "n3"
     cluster.wait_for_items("n1", 1)
@@ -297,7 +295,6 @@ describe("nodes of a platform #long", function()
     wait_for_result(1)
   end)
 
-  -- The early releases stored no lineage, so their last node looks like one that has just created a cluster.
   it("do not wait for a removed node of --join, after an upgrade of the only one that is left #upgrade", function()
     flags, founders = "", { ports.n1.peer, ports.n2.peer }
     launch("n1 n2", os.getenv "PL_PREVIOUS")

@@ -29,6 +29,18 @@ local function take_down(name, is_killed)
   run(server.program, "check " .. name)
 end
 
+--- The command must close the way back for all nodes that run.
+---@param at string
+---@param ... string
+local function finish_upgrade(at, ...)
+  says(run(server.program, "upgrade --connect " .. nodes[at].address), "The way back is closed")
+  for _, name in ipairs { at, ... } do
+    cluster.wait_until(name .. " has the release's feature", function()
+      return server.execute(("cat %s/%s/format"):format(folder, name)):find "\nfeature release%-"
+    end)
+  end
+end
+
 describe("nodes of the previous release #long #direct", function()
   after_each(ring.close)
 
@@ -94,7 +106,11 @@ describe("nodes of the previous release #long #direct", function()
     ring.expect_items(function(request) return must("old", request) end)
     cluster.stop "old"
     upgrade_all(6, expect_no_move, PREVIOUS)
-    upgrade_all(6, expect_no_move)
+    upgrade_all(6, function(name)
+      if name == "n6" then return finish_upgrade("n1", "n2", "n3", "n4", "n5", "n6") end
+      local said, code = server.run("upgrade", "--connect", nodes[name].address)
+      assert.are.equal(1, code, said)
+    end)
     assert.are.same(partitions_of(before), partitions_of(ring.wait_for_balance("n1", 6)))
   end)
 
@@ -210,6 +226,8 @@ describe("two regions of the previous release #long #direct", function()
       cluster.wait_until_safe "us"
       wait_for_new_users(name)
       wait_for_new_users(writes_at == "eu" and "us" or "eu")
+      if name == "eu" then finish_upgrade "eu" end
+      if name == "us3" then finish_upgrade("us", "us2", "us3") end
       stop_writer()
     end
 
@@ -237,6 +255,22 @@ describe("a global table beside the previous release #long #direct", function()
   ---@param ... any
   local function tell(name, request, ...) regions.wait_for(name, request:format(...), "OK") end
 
+  --- Let the previous release create all databases, so that they can go back. Then upgrade the nodes, except these.
+  ---@param programs table<string, string>
+  ---@param ... string flags
+  local function start_upgraded(programs, ...)
+    regions.programs = setmetatable({}, { __index = function() return PREVIOUS end })
+    regions.start(...)
+    regions.programs = programs
+    for name in pairs(nodes) do
+      regions.wait_for(name, "SYNC", "OK")
+      if not programs[name] then
+        cluster.stop(name)
+        assert(regions.start_node(name))
+      end
+    end
+  end
+
   -- A follower races with the leader for the first change of a table that has joined, so there are several.
   it("keeps its settings when a region joins whose leader is older than its follower", function()
     folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { nodes = 2, "--partitions", "1" } }
@@ -258,9 +292,8 @@ describe("a global table beside the previous release #long #direct", function()
   ---@param programs table<string, string>
   local function share_expiring_table(layout, programs)
     folder, nodes = regions.open(layout)
-    regions.programs = programs
     for name in pairs(layout) do regions.set_clock(name, 0) end
-    regions.start("--partitions", "1", "--ttl-sweep-ms", "20", "--tombstone-round-ms", "100")
+    start_upgraded(programs, "--partitions", "1", "--ttl-sweep-ms", "20", "--tombstone-round-ms", "100")
     tell("us", 'CREATE Things {"partition_key":"Id:N","ttl":"Until","stream":"new_and_old_images"}')
     for name in pairs(layout) do
       if name ~= "us" then tell("us", "REGION ADD Things %s", name) end
@@ -361,7 +394,7 @@ describe("a global table beside the previous release #long #direct", function()
 
   it("goes back with its marks, token and stamps, and forth again", function()
     folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "1" } }
-    regions.start()
+    start_upgraded {}
     tell("us", 'CREATE Things {"partition_key":"P:S","sort_key":"S:N"}')
     tell("us", "REGION ADD Things eu STREAM")
     for i, program in ipairs { server.program, PREVIOUS, server.program } do

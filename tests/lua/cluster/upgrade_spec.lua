@@ -26,10 +26,15 @@ end
 
 describe("a single server #long", function()
   local at
-  before_each(function() at = workbench.open("--scripts", CHAT) end)
+  before_each(function()
+    at = workbench.open()
+    at:stop()
+    release.create_directory(PREVIOUS, at.folder .. "/data")
+    at:serve("data", "--scripts", CHAT)
+  end)
   after_each(function() at:close() end)
 
-  it("and its backups can go back", function()
+  it("and its backups can go back until perilune upgrade", function()
     assert.are.equal(0, select(2, at.server:shell("--file", CHAT .. "/seed.txt")))
     at:run("perilune backup $AT before && $PL_PREVIOUS restore before old && ls old/scripts", "users.lua")
     at:kill()
@@ -41,6 +46,12 @@ describe("a single server #long", function()
     at:run "perilune restore after new && $PL_PREVIOUS check new"
     at:kill()
     at:run "$PL_PREVIOUS check data"
+
+    at:run("perilune upgrade --data data", "The way back is closed")
+    local listing = "find data -type f ! -name lock | sort | xargs cksum"
+    local files = at:run(listing)
+    at:fails("$PL_PREVIOUS serve --listen 127.0.0.1:0 --http off --data data", "this version of Perilune does not")
+    assert.are.equal(files, at:run(listing))
   end)
 
   it("can go back during the rebuild of an index", function()
@@ -56,6 +67,7 @@ describe("a single server #long", function()
       error("too few marks are " .. mark)
     end
     write_marks(folder, "a", 1000)
+    release.create_directory(PREVIOUS, folder .. "/data")
     start(server.program)
     finally(function()
       running:stop()

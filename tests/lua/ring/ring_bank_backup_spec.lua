@@ -51,11 +51,13 @@ end
 
 ---@param count integer of nodes
 ---@param voters integer
-local function found(count, voters)
+local function found(count, voters, founder)
   scripts = server.new_folder()
   assert(io.open(scripts .. "/accounts.lua", "w")):write(MODULE):close()
   folder, nodes = ring.open("--voters", tostring(voters), "--partitions", tostring(PARTITIONS), "--scripts", scripts)
+  ring.programs.n1 = founder
   ring.start("n1", "--ring", "--bootstrap-expect", "1")
+  ring.programs.n1 = nil
   for i = 2, count do ring.start("n" .. i) end
   ring.wait_for_balance("n1", count)
   must("n1", "RING GROUPS 4")
@@ -276,7 +278,8 @@ describe("a bank in a ring", function()
   end)
 
   it("is backed up with the newest tables if the copy of g0 is outdated #long #upgrade", function()
-    found(1, 1)
+    local previous = os.getenv "PL_PREVIOUS"
+    found(1, 1, previous)
     local put_back = save_group "g0"
     ring.start "n1"
     must("n1", 'CREATE Later {"partition_key":"P:S"}')
@@ -289,7 +292,6 @@ describe("a bank in a ring", function()
     says(server.run("backup", folder .. "/none", "--data", folder .. "/n1", "--data", folder .. "/restored"),
       "do not belong to the same cluster")
 
-    local previous = os.getenv "PL_PREVIOUS"
     if not previous then return end
     server.remove(folder .. "/restored")
     says(server.execute(("%s restore %s/backup %s/restored"):format(server.quote(previous), folder, folder)),

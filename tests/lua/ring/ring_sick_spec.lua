@@ -92,10 +92,17 @@ describe("A node of a ring that loses the lead", function()
   it("is not blamed for it either if it runs an older release #long #upgrade", function()
     local previous = os.getenv "PL_PREVIOUS"
     if not previous then return pending "it needs PL_PREVIOUS" end
+    ring.programs = { n1 = previous, n2 = previous, n3 = previous }
     start_ring()
-    ring.programs[home] = previous
-    cluster.stop(home)
-    ring.start(home)
+    for _, name in ipairs { "n1", "n2", "n3" } do
+      if name ~= home then
+        cluster.wait_until_safe(name)
+        cluster.stop(name)
+        ring.programs[name] = nil
+        ring.start(name)
+      end
+    end
+    cluster.wait_until_safe(home)
     cluster.wait_until("the older release leads", function() return leader() == home end)
     restart_in_order()
   end)

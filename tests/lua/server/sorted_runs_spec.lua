@@ -403,6 +403,8 @@ describe("sorted runs in a cluster #long #direct", function()
   local released = os.getenv "PL_PREVIOUS"
   if released then
     it("are read by the previous release #upgrade", function()
+      join("n1", released)
+      cluster.stop "n1"
       join "n1"
       client = line_client.connect(nodes.n1.address)
       fill("Things", 1000)

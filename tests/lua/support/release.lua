@@ -1,4 +1,4 @@
---- The releases in tests/releases, and the version of a server's program.
+--- The releases in tests/releases, and their servers.
 local server = require "server"
 
 local release = {}
@@ -16,6 +16,16 @@ end
 function release.version_of(program)
   local said = server.execute(server.quote(program) .. " version")
   return (assert(said:match "^perilune (%S+)\n$", said))
+end
+
+--- Replace a data directory by an empty one of that program. A database that this release creates cannot go back.
+---@param program string
+---@param path string
+function release.create_directory(program, path)
+  server.remove(path)
+  local running = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http off --data %s 2>%s")
+    :format(server.quote(program), server.quote(path), server.quote(path .. ".created.log"))))
+  assert(running:stop() == 0)
 end
 
 return release
