@@ -13,7 +13,6 @@
 #include "storage/store/salvage.h"
 #include "storage/store/store_verifier.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -22,12 +21,13 @@
  *
  *     format ─▸ journal ─▸ pages of the store ─▸ recovery ─▸ items, indexes and counters
  *
- * The first three change nothing and do not use LMDB, so a directory with damage there stays exactly as it
- * was. Recovery is what every start does.
+ * The first three do not use LMDB. Recovery replays the journal in memory, so the directory stays exactly as it was. Only where that
+ * is not enough, as after a crash during a checkpoint, it repairs the files as a start does.
  */
 struct check {
     const char *path;
     struct pl_disk system, disk;
+    bool read_only;
     bool member;     /* of a cluster */
     bool has_groups; /* it holds a replica of another group than 0 */
     cJSON *json;
@@ -300,7 +300,8 @@ static int check_contents(struct check *check)
     struct pl_node_options options = { .settings.path = check->path,
                                        .cluster = check->member ? &without_links : NULL,
                                        .no_background_work = true,
-                                       .read_only = true,
+                                       .keeps_format = true,
+                                       .read_only = check->read_only,
                                        .clock = pl_clock_system(),
                                        .random = pl_random_system(),
                                        .disk = &check->disk };
@@ -337,6 +338,22 @@ static int check_backup(struct check *check)
 
 /* ---- the whole check -------------------------------------------------------------------------------- */
 
+/* The read-only disk reports a file that recovery would change as full, and one that it would create as missing. */
+static int check_with_least_change(struct check *check)
+{
+    int rc = check_contents(check);
+
+    if ((rc != PL_EFULL && rc != PL_ENOTFOUND) || access(check->path, W_OK) != 0)
+        return rc;
+    check->read_only = false;
+    check->disk = check->system;
+    check->why->text[0] = '\0';
+    cJSON_DeleteItemFromObject(check->json, "member");
+    rc = check_contents(check);
+    pl_json_add_if_true(check->json, "recovered", rc == 0 && !check->faulty);
+    return rc;
+}
+
 static int write_report(struct check *check, struct pl_buf *report)
 {
     pl_json_add_bool(check->json, "ok", !check->faulty);
@@ -345,16 +362,18 @@ static int write_report(struct check *check, struct pl_buf *report)
 
 int pl_check_directory(const char *data_path, struct pl_buf *report, struct pl_reason *why)
 {
-    struct check check = {
-        .path = data_path, .system = pl_disk_system(), .json = cJSON_CreateObject(), .why = why
-    };
+    struct check check = { .path = data_path,
+                           .system = pl_disk_system(),
+                           .read_only = true,
+                           .json = cJSON_CreateObject(),
+                           .why = why };
     bool is_backup = pl_backup_is_in(data_path);
     int rc;
 
     check.disk = pl_disk_read_only(&check.system);
     rc = is_backup ? check_backup(&check) : check_files(&check);
     if (rc == 0 && !check.faulty && !is_backup)
-        rc = check_contents(&check);
+        rc = check_with_least_change(&check);
     if (rc == PL_ELOCKED)
         rc = pl_reason_set(
             why, rc, "a running server has %s open: ask that server itself, with the verb CHECK", data_path);

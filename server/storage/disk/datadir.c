@@ -32,6 +32,7 @@ struct pl_datadir {
     struct pl_datadir_flushes flushes; /* under `format_lock` */
     bool has_unsaved_flushes;          /* the same: their last write has failed */
     struct pl_file *lock;
+    bool takes_no_writes; /* its disk was full or read-only when it was locked */
     bool is_copy;
     char *path;
     char *parent_path;
@@ -465,6 +466,7 @@ static int lock(struct pl_datadir *dir, struct pl_reason *why)
     int len, rc;
 
     rc = pl_disk_open(disk, dir->lock_path, PL_DISK_WRITE | PL_DISK_CREATE, &dir->lock, why);
+    dir->takes_no_writes = rc == PL_ENOTFOUND;
     if (rc == PL_ENOTFOUND)
         return 0; /* a copy without it on a read-only disk: no other process can write there */
     if (rc != 0)
@@ -478,6 +480,7 @@ static int lock(struct pl_datadir *dir, struct pl_reason *why)
     rc = pl_disk_truncate(disk, dir->lock, 0, why);
     if (rc == 0)
         rc = pl_disk_write(disk, dir->lock, holder, (size_t)len, 0, why);
+    dir->takes_no_writes = rc == PL_EFULL;
     return rc == PL_EFULL ? 0 : rc; /* on a full disk the lock still works, but without the process id */
 }
 
@@ -500,7 +503,7 @@ static FILE *open_inode_file(const struct pl_datadir *dir, const char *mode, uin
 void pl_datadir_mark_verified(const struct pl_datadir *dir)
 {
     uint64_t inode;
-    FILE *file = open_inode_file(dir, "we", &inode);
+    FILE *file = dir->takes_no_writes ? NULL : open_inode_file(dir, "we", &inode);
 
     if (file == NULL)
         return;

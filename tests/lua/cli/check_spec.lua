@@ -104,13 +104,13 @@ describe("perilune check", function()
   for fault, command in pairs { missing = "rm", damaged = "echo 'more bytes than the file should have' >" } do
     it("and the server say once that the journal's end is unverified if the file `durable` is " .. fault, function()
       leave_five_items()
-      server.execute(("%s %s/journal/0/durable && cp -a %s %s/copy"):format(command, data, data, folder))
-      assert.matches('"end_unverified":true', (server.run("check", folder .. "/copy")))
-      assert.is_nil(server.run("check", folder .. "/copy"):find "end_unverified")
+      server.execute(("%s %s/journal/0/durable"):format(command, data))
+      assert.matches('"end_unverified":true', (server.run("check", data)))
       for start, count in ipairs { "1\n", "0\n" } do
         assert.are.equal(0, assert(server.start(log .. start, "--data", data)):stop())
         assert.are.equal(count, (server.execute("grep -c 'cannot verify the end of the journal' " .. log .. start)))
       end
+      assert.is_nil(server.run("check", data):find "end_unverified")
     end)
   end
 

@@ -44,6 +44,14 @@ describe("a data directory of format", function()
     end
   end
 
+  it("2 is recovered by a check only if the server was killed during a checkpoint", function()
+    unpack_archive "2/in_a_checkpoint"
+    local format = server.execute(("cat %s/data/format"):format(folder))
+    assert.matches('"recovered":true.*"ok":true', (server.run("check", folder .. "/data")))
+    assert.are.equal(format, (server.execute(("cat %s/data/format"):format(folder))))
+    assert.does_not.match("recovered", (server.run("check", folder .. "/data")))
+  end)
+
   it("2 is damaged if its journal ends before the position in the file `durable`", function()
     unpack_archive "2/durable_file"
     on:cut_journal "the last write"
