@@ -1,9 +1,9 @@
---- Writes tests/formats/FORMAT: see `generate` beside it.
-local directories = require "directories"
+--- Writes tests/formats/FORMAT or tests/formats/releases/NAME: see `generate` beside it.
 local server = require "server"
 local stage = require "stage"
 
 local target, only = ...
+local release_name = target:match "/releases/(.+)"
 
 local function run(line)
   local said, code = server.execute(line)
@@ -43,13 +43,18 @@ end
 local function make(directory, archive)
   return on_stage(server.new_folder(), function(on)
     run(("cp -r tests/formats/%s %s/scripts"):format(directory.scripts or "scripts", on.folder))
-    if directory.is_cluster then
-      run(("cd %s && mkdir n2 n3 && cp -r scripts n2 && cp -r scripts n3"):format(on.folder))
+    for name, text in pairs(directory.modules or {}) do
+      local file <close> = assert(io.open(on.folder .. "/scripts/" .. name, "w"))
+      file:write(text, "\n")
     end
-    local kept = directory.is_cluster and "backup data n2/data n2/scripts n3/data n3/scripts" or "data"
+    for _, other in ipairs(directory.others or directory.is_cluster and { "n2", "n3" } or {}) do
+      run(("cd %s && mkdir %s && cp -r scripts %s"):format(on.folder, other, other))
+    end
+    local kept = directory.kept or directory.name:find "^backup" and "backup"
+      or directory.is_cluster and "backup data n2/data n2/scripts n3/data n3/scripts" or "data"
     local notes = directory.make(on) or {}
     run(("tar -C %s -S --hole-detection=raw --owner=0 --group=0 -cf - %s scripts | gzip -9n > %s")
-      :format(on.folder, directory.name:find "^backup" and "backup" or kept, archive))
+      :format(on.folder, kept, archive))
     return notes
   end)
 end
@@ -73,8 +78,9 @@ local function generate(directory)
 end
 
 run("mkdir -p " .. target)
-for _, directory in ipairs(directories) do
-  if (directory.format or 2) == tonumber(target:match "%d+$") and (not only or directory.name == only) then
+for _, directory in ipairs(release_name and require "releases"(release_name) or require "directories") do
+  local belongs = release_name or (directory.format or 2) == tonumber(target:match "%d+$")
+  if belongs and (not only or directory.name == only) then
     print(directory.name)
     generate(directory)
   end

@@ -5,8 +5,9 @@
 --     DescribeTable {"TableName":"Things"}     of DynamoDB's API; $Name is that member of the answer before
 --     check                                    `perilune check` of a copy of the directory; stops the server
 --     backup                                   writes a backup into the folder
---     restore                                  replaces all data with that backup, and the modules if it has them
---     connect n2                               further questions go to that node of a cluster
+--     archive                                  brings the archive in the folder up to date
+--     restore                                  replaces all data with that backup or archive, and the modules too
+--     connect n2                               further questions go to that node of a cluster, or to that region
 --     serve 1767225600000                      not a question: a server at that time, in ms; one that runs is stopped
 local cluster = require "cluster"
 local http = require "ways.http"
@@ -22,7 +23,7 @@ stage.__index = stage
 local PRELOAD = assert(package.searchpath("preload", package.cpath))
 
 --- @tparam string folder with the folder `scripts`, and `data` when it is not to be made. If it also has `n2`
--- and `n3`, they are such folders too, and this server is node n1 of their cluster.
+-- and `n3`, they are such folders too, and this server is node n1 of their cluster. With `eu`, it is the region us.
 function stage.new(folder)
   return setmetatable({ folder = folder, others = {} }, stage)
 end
@@ -38,11 +39,20 @@ local function place_nodes(self)
   end
 end
 
+local function place_regions(self)
+  local us, eu = cluster.free_address(), cluster.free_address()
+  self.others = { eu = stage.new(self.folder .. "/eu") }
+  self.region_flags = { "--listen", us, "--region", "us", "--regions", "eu=" .. eu }
+  self.others.eu.region_flags = { "--listen", eu, "--region", "eu", "--regions", "us=" .. us }
+end
+
 --- Start a server at that time. What more there is are its flags, in which NOWHERE stands for an unused address.
 function stage:serve(wall_ms, ...)
   self:stop()
+  self.wall_ms = wall_ms
   if lfs.attributes(self.folder .. "/n2") then place_nodes(self) end
-  local is_new = not lfs.attributes(self.folder .. "/data")
+  if lfs.attributes(self.folder .. "/eu") then place_regions(self) end
+  local joins = self.peer and not lfs.attributes(self.folder .. "/data")
   local words = {
     "env", "PL_WALL_MS=" .. wall_ms, "PL_KILL_ORDER=" .. self.folder .. "/kill-order", "LD_PRELOAD=" .. PRELOAD,
     "PL_HANG_ORDER=" .. self.folder .. "/hang-order",
@@ -51,6 +61,7 @@ function stage:serve(wall_ms, ...)
     server.program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--io-threads", "1",
     "--data", self.folder .. "/data", "--scripts", self.folder .. "/scripts", ...,
   }
+  for _, word in ipairs(self.region_flags or {}) do words[#words + 1] = word end
   if self.peer or server.execute("cat " .. self.folder .. "/data/format"):find "\ncluster " then
     table.move({ "--peer", self.peer or "127.0.0.1:0" }, 1, 2, #words + 1, words)
   end
@@ -62,7 +73,7 @@ function stage:serve(wall_ms, ...)
   self.from, self.to = wire.connect(self.running.address)
   self.http = http.connect(self.running.http:match "[^/]+$")
   for name, other in pairs(self.others) do
-    other:serve(wall_ms, table.unpack(is_new and { "--join", self.peer, "--name", name } or {}))
+    other:serve(wall_ms, table.unpack(joins and { "--join", self.peer, "--name", name } or {}))
   end
 end
 
@@ -198,17 +209,25 @@ local function check(self)
   return { code .. " " .. (said:match '"contents":(%b{})' or said) }
 end
 
-local function run(self, line)
-  local said, code = server.execute(("cd %s && %s %s"):format(self.folder, server.quote(server.program), line))
+local function run(self, line, environment)
+  local said, code =
+    server.execute(("cd %s && %s %s %s"):format(self.folder, environment or "", server.quote(server.program), line))
   assert(code == 0, said)
   return { "OK" }
+end
+
+-- The archiver needs the server's clock, or it would take the base for too old.
+local function archive(self)
+  return run(self, "archive run --once --unencrypted archive --connect " .. self.running.address,
+    ("PL_WALL_MS=%d LD_PRELOAD=%s"):format(self.wall_ms, PRELOAD))
 end
 
 local function restore(self)
   self:stop()
   self.others, self.peer = {}, nil
   for _, name in ipairs { "data", "n2", "n3" } do server.remove(self.folder .. "/" .. name) end
-  return run(self, "restore backup data && if [ -d data/scripts ]; then rm -r scripts && mv data/scripts .; fi")
+  local source = lfs.attributes(self.folder .. "/archive") and "archive --unencrypted" or "backup"
+  return run(self, "restore " .. source .. " data && if [ -d data/scripts ]; then rm -r scripts; mv data/scripts .; fi")
 end
 
 --- The lines of its answer; of the protocols' first word, or status, and JSON each.
@@ -223,6 +242,8 @@ function stage:ask(question)
     return check(self)
   elseif question == "backup" then
     return run(self, "backup backup --connect " .. self.running.address)
+  elseif question == "archive" then
+    return archive(self)
   elseif question == "restore" then
     return restore(self)
   elseif call then
