@@ -1,4 +1,4 @@
-# podman build -t perilune . && podman run -p 127.0.0.1:8000:8000 -v perilune:/var/lib/perilune perilune
+# podman build -t perilune . && podman run -p 127.0.0.1:8000:8000 -e PERILUNE_ACCESS=open -v perilune:/var/lib/perilune perilune
 FROM docker.io/library/debian:trixie-slim AS build
 COPY . /src
 WORKDIR /src
@@ -21,7 +21,7 @@ COPY --from=build /src/packaging/container/ /usr/local/lib/perilune/
 USER 999:999
 VOLUME /var/lib/perilune
 EXPOSE 7890 8000
-# The container's own network decides who reaches the ports.
+# Only the user knows who reaches these ports, so a server needs keys or PERILUNE_ACCESS=open.
 ENV PERILUNE_CONFIG=/etc/perilune/perilune.conf PERILUNE_LISTEN=0.0.0.0:7890 PERILUNE_HTTP=0.0.0.0:8000
 HEALTHCHECK --interval=5s --timeout=25s --start-period=5m CMD ["bash", "/usr/local/lib/perilune/healthcheck"]
 ENTRYPOINT ["bash", "/usr/local/lib/perilune/entrypoint"]

@@ -1,6 +1,6 @@
 // Nodes of a cluster on this machine: what the benchmarks of clusters and tests/disturbed/ share.
 import { execFile } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
@@ -119,6 +119,8 @@ export class Nodes {
   async start(name, { before = [], program = PROGRAM, options = [], environment, join } = {}) {
     const words = ["--data", `${this.directory}/${name}`, "--peer", `127.0.0.1:${await this.peerPort(name)}`, ...this.options, ...options];
     if (name !== "n1") words.push("--join", `127.0.0.1:${join ?? await this.peerPort("n1")}`);
+    else if (words[words.lastIndexOf("--peer") + 1] !== "off" && !existsSync(`${this.directory}/n1/format`))
+      words.push("--bootstrap-expect", "1", "--name", name);
     const node = await startServer([...before, program], words, environment);
     this.running.set(name, node);
     return node;

@@ -2,6 +2,7 @@
 #ifndef PL_BASE_CLOCK_H
 #define PL_BASE_CLOCK_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 /**
@@ -14,6 +15,8 @@ struct pl_clock {
     /** Milliseconds since 1970; may jump. For expiry and creation times, never for waiting. */
     int64_t (*wall_ms)(void *state);
     void *state;
+    /** Optional: the same, but it follows a step forward that `wall_ms` still doubts. */
+    int64_t (*latest_wall_ms)(void *state);
 };
 
 struct pl_random {
@@ -36,6 +39,12 @@ static inline uint64_t pl_clock_monotonic_ns(const struct pl_clock *clock)
 static inline int64_t pl_clock_wall_ms(const struct pl_clock *clock)
 {
     return clock->wall_ms(clock->state);
+}
+
+/** The time that scripts see. A deadline that they compute from a time that is too early would expire too soon. */
+static inline int64_t pl_clock_latest_wall_ms(const struct pl_clock *clock)
+{
+    return (clock->latest_wall_ms != NULL ? clock->latest_wall_ms : clock->wall_ms)(clock->state);
 }
 
 static inline uint64_t pl_random_next(const struct pl_random *random)

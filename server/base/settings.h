@@ -54,7 +54,7 @@
     CLUSTER(peer, ADDRESS_OR_OFF, FOR_SERVERS, "peer", "off", 0, 0, "HOST:PORT|off",                         \
             "address to listen on for other cluster nodes; off runs a single server")                        \
     CLUSTER(join, ADDRESS_LIST, FOR_NODES, "join", "off", 0, 0, "HOST:PORT,...|off",                         \
-            "peer addresses of the cluster to join; off creates a new cluster")                              \
+            "peer addresses of the cluster to join")                                                         \
     CLUSTER(bootstrap_expect, NUMBER, FOR_NODES, "bootstrap-expect", "0", 0, 128, "N",                       \
             "create the cluster once at least N empty nodes have met; 0 disables this")                      \
     CLUSTER(advertise, ADDRESS_OR_OFF, FOR_NODES, "advertise", "off", 0, 0, "HOST:PORT|off",                 \
@@ -91,8 +91,10 @@
             UINT64_C(1) << 40, "N", "rate limit for copying the data when this node joins")                  \
     ENGINE(election_timeout_ms, NUMBER, FOR_NODES, "election-timeout-ms", "300", 300, 60000, "MS",           \
            "minimum time without a leader before this node starts an election")                              \
+    SERVER(is_open, CHOICE, FOR_ALL, "access", "keys", 0, 0, "keys|open",                                    \
+           "whether other machines may have full access when no keys are set")                               \
     CLIENTS(access_keys, ACCESS_KEYS, FOR_ALL, "access-keys", "", 0, 0, "ID:SECRET,...",                     \
-            "keys that clients must use; without keys anyone has full access")                               \
+            "keys that clients must use, each with full access")                                             \
     CLIENTS(line_access, CHOICE, FOR_ALL, "line-access", "keys", 0, 0, "keys|open",                          \
             "whether the line protocol requires an access key when keys are set")                            \
     CLIENTS(eval, CHOICE, FOR_ALL, "eval", "auto", 0, 0, "auto|on|off",                                      \
@@ -207,8 +209,8 @@
 #define PL_CACHE_SETTINGS(CACHE, SERVER)                                                                     \
     CACHE(origin, TEXT, FOR_CACHES, "origin", "", 0, 0, "URL,...",                                           \
           "the database's DynamoDB API; the first URL that answers is used")                                 \
-    CACHE(origin_line, ADDRESS_LIST, FOR_CACHES, "origin-line", "off", 0, 0, "HOST:PORT,...|off",            \
-          "line protocol addresses of a Perilune origin, for invalidations and for line clients")            \
+    CACHE(origin_line, ADDRESS_LIST, FOR_CACHES, "origin-line", "", 0, 0, "HOST:PORT,...|off",               \
+          "line protocol addresses of a Perilune origin; off keeps entries for their TTL without it")        \
     CACHE(origin_ca, TEXT, FOR_CACHES, "origin-ca", "", 0, 0, "FILE",                                        \
           "authority of the origin's certificate (default: the system's)")                                   \
     CACHE(origin_user, TEXT, FOR_CACHES, "origin-user", "", 0, 0, "ID",                                      \

@@ -408,6 +408,14 @@ static int64_t view_wall_ms(void *state)
     return wall_ms;
 }
 
+static int64_t view_latest_wall_ms(void *state)
+{
+    struct pl_trusted_clock *trust = state;
+    int64_t source_ms = pl_clock_wall_ms(&trust->options.source), view_ms = view_wall_ms(trust);
+
+    return source_ms > view_ms ? source_ms : view_ms;
+}
+
 struct pl_clock pl_trusted_clock_view(struct pl_trusted_clock *trust)
 {
     struct pl_clock source = trust->options.source;
@@ -416,7 +424,7 @@ struct pl_clock pl_trusted_clock_view(struct pl_trusted_clock *trust)
         return source;
     /* Every write reads the monotonic clock. The machine's own has no state, and so needs no detour. */
     return (struct pl_clock){ source.state == NULL ? source.monotonic_ns : view_monotonic_ns, view_wall_ms,
-                              trust };
+                              trust, view_latest_wall_ms };
 }
 
 struct pl_clock pl_trusted_clock_source(const struct pl_trusted_clock *trust)

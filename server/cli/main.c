@@ -53,6 +53,8 @@ static int run_server(const char *command, config_read_fn read_config, int count
     int rc, code;
 
     rc = read_config(&config, count, args, environ, &why);
+    if (rc == 0 && !config.print)
+        rc = pl_config_check_empty(&config, &why);
     if (rc != 0) {
         code = rc == PL_EINVALID ? PL_EXIT_USAGE : rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
         fprintf(stderr, "perilune %s: %s\n", command, pl_reason_text(&why, rc));
@@ -104,7 +106,7 @@ static int find_secret(struct pl_bytes id, struct pl_buf *out, struct pl_reason 
     if (rc == 0)
         key = pl_access_key_find(&config.clients.access_keys, id);
     if (rc == 0 && key == NULL && config.server.keys_file != NULL)
-        rc = pl_key_set_read(config.server.keys_file, &config.clients.access_keys, &set, why);
+        rc = pl_key_set_read(config.server.keys_file, &config.clients.access_keys, NULL, &set, why);
     if (set != NULL)
         key = pl_access_key_find(pl_key_set_keys(set), id);
     if (key != NULL)

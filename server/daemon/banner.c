@@ -84,36 +84,20 @@ static void print_missing_modules(const struct pl_banner *banner, FILE *out)
         fprintf(out, "                 and %u more: see the log\n", missing.count - MISSING_SHOWN_MAX);
 }
 
-/* The flags of the ports that other machines reach and that ask for no access key; NULL: there is none. */
-static const char *open_ports(const struct pl_banner *banner)
+/* Only `perilune local` starts with such a port. */
+static void warn_of_exposed_port(const struct pl_banner *banner, FILE *out)
 {
-    const struct pl_client_settings *clients = &banner->config->clients;
-    bool keys = banner->has_keys;
-    bool line = banner->line != NULL && !pl_address_is_loopback(banner->line) &&
-                (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
-    bool http = banner->http != NULL && !keys && !pl_address_is_loopback(banner->http);
-    bool dax = banner->dax != NULL && !keys && !pl_address_is_loopback(banner->dax);
-    static const char *const flags[] = {
-        NULL,    "--listen",           "--http",           "--listen and --http",
-        "--dax", "--listen and --dax", "--http and --dax", "--listen, --http and --dax",
-    };
+    const char *port = banner->exposed_port;
 
-    return flags[line + 2 * http + 4 * dax];
-}
-
-static void warn_of_open_ports(const struct pl_banner *banner, FILE *out)
-{
-    const char *ports = open_ports(banner);
-
-    if (ports == NULL)
+    if (port == NULL)
         return;
     pl_log(banner->logger, PL_LOG_WARN, "anybody may read and write everything",
-           "other machines reach %s, and no access key is asked for", ports);
+           "other machines reach %s, and no access key is asked for", port);
     fprintf(
         out,
         "  *** WARNING: anybody on the network may read and write everything through %s: no access key is "
         "asked for ***\n",
-        ports);
+        port);
 }
 
 /* Tools wait for these lines of DynamoDB Local, mostly for the first or the last. */
@@ -193,7 +177,7 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
     }
     if (banner->cluster != NULL)
         pl_cluster_print(banner->cluster, out);
-    warn_of_open_ports(banner, out);
+    warn_of_exposed_port(banner, out);
     print_tables(banner, out);
     print_missing_modules(banner, out);
     if (banner->http != NULL) /* last, because scripts count the lines before `tables` */

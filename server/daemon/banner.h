@@ -13,6 +13,7 @@ struct pl_banner {
     struct pl_attachment *attachment;                   /* of the calling thread */
     struct pl_cluster *cluster;                         /* NULL: the node is in none */
     const struct pl_address *line, *http, *dax, *admin; /* NULL: off */
+    const char *exposed_port;                           /* see pl_frontend_find_exposed_port() */
     bool has_console;
     bool has_keys, has_tls;
     uint64_t ready_ms; /* how long the start took */

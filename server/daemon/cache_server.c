@@ -33,25 +33,6 @@ static int failed(struct server *server, int rc, const struct pl_reason *why)
 
 /* --- opening --- */
 
-static bool is_public(const struct pl_address *address)
-{
-    return address->host[0] != '\0' && !pl_address_is_loopback(address);
-}
-
-/* The flag of a port that other machines reach and that asks for no access key; NULL: there is none. */
-static const char *open_port(const struct server *server)
-{
-    const struct pl_config *config = &server->config;
-    bool has_keys = pl_frontend_has_keys(&server->front);
-
-    if ((!has_keys || config->clients.line_access == PL_LINE_ACCESS_OPEN) &&
-        is_public(&config->server.listen))
-        return "--listen";
-    if (has_keys)
-        return NULL;
-    return is_public(&config->server.http) ? "--http" : is_public(&config->server.dax) ? "--dax" : NULL;
-}
-
 static int open_proxy(struct server *server, char *const *environment)
 {
     const struct pl_config *config = &server->config;
@@ -61,7 +42,7 @@ static int open_proxy(struct server *server, char *const *environment)
                                         .environment = environment,
                                         .loop_count = pl_frontend_loop_count(config),
                                         .logger = &server->logger };
-    const char *port = open_port(server);
+    const char *port = pl_frontend_find_open_port(&server->front);
     struct pl_reason why = { { 0 } };
     int rc = pl_proxy_open(&options, &server->proxy, &why);
 
@@ -75,10 +56,7 @@ static int open_proxy(struct server *server, char *const *environment)
             "other machines reach %s without an access key, and would use the cache's key at the origin: "
             "require keys with --keys-file or --access-keys, or listen on 127.0.0.1",
             port);
-    if (rc == 0 && port != NULL)
-        pl_log(&server->logger, PL_LOG_WARN, "anybody may read and write everything",
-               "other machines reach %s, and no access key is asked for", port);
-    return rc == 0 ? 0 : failed(server, rc, &why);
+    return rc == 0 ? pl_frontend_check_access(&server->front) : failed(server, rc, &why);
 }
 
 static int open_admin_port(struct server *server)
@@ -137,9 +115,13 @@ static void print_start(const struct server *server, FILE *out)
         settings->item_ttl_ms > settings->query_ttl_ms ? settings->item_ttl_ms : settings->query_ttl_ms;
     bool is_watching = pl_proxy_is_watching(server->proxy);
 
-    fprintf(out, "cache of %s, %llu MB: writes %s are seen within %.10g s\n", settings->origin,
-            (unsigned long long)settings->memory_bytes >> 20, is_watching ? "there" : "that bypass it",
-            (double)(is_watching ? settings->max_stale_ms : ttl_ms) / 1000);
+    fprintf(out, "cache of %s, %llu MB: ", settings->origin,
+            (unsigned long long)settings->memory_bytes >> 20);
+    if (server->proxy->passes_reads)
+        fputs("all reads are passed on, because --origin-line is missing\n", out);
+    else
+        fprintf(out, "writes %s are seen within %.10g s\n", is_watching ? "there" : "that bypass it",
+                (double)(is_watching ? settings->max_stale_ms : ttl_ms) / 1000);
     if (server->front.http_listening)
         print_address("DynamoDB's API at ", &server->front.http_listener.address, out);
     print_address(server->front.http_listening ? ", line protocol at " : "line protocol at ",

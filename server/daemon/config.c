@@ -466,7 +466,7 @@ static int read_address(const struct pl_setting *setting, const char *text, void
     bool may_be_off = setting->kind != PL_SETTING_ADDRESS;
     int rc;
 
-    if (may_be_off && is_off(text)) {
+    if (may_be_off && (is_off(text) || (text[0] == '\0' && setting->fallback[0] == '\0'))) {
         if (setting->kind == PL_SETTING_ADDRESS_OR_OFF) /* a row before it may have the same field */
             *(struct pl_address *)out = (struct pl_address){ 0 };
         return 0;
@@ -610,6 +610,7 @@ static int read_all(struct pl_config *config, int arg_count, char *const *args, 
     if (rc == 0)
         rc = understand_all(config, why);
     config->engine.account = config->http.account;
+    config->cache.accepts_stale = rc == 0 && is_off(config->texts[find(true, pl_str("origin-line"))]);
     if (rc == 0)
         rc = pl_web_origin_check_list(config->http.origins, why);
     return rc != 0 || config->is_cache ? rc : check_combination(config, why);
@@ -634,6 +635,26 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
 {
     *config = (struct pl_config){ .is_cache = true };
     return read_all(config, arg_count, args, environment, why);
+}
+
+int pl_config_check_empty(const struct pl_config *config, struct pl_reason *why)
+{
+    static const char *const protections[] = { "access-keys",    "keys-file", "tls-cert",  "tls-key",
+                                               "cluster-secret", "region-ca", "origin-ca", "script-ca" };
+
+    for (size_t i = 0; i < sizeof protections / sizeof protections[0]; i++) {
+        int key = find(config->is_cache, pl_str(protections[i]));
+
+        if (key != PL_CONFIG_COUNT && config->origins[key] > PL_CONFIG_FILE && config->texts[key][0] == '\0')
+            return pl_reason_set(why, PL_ECONFIG,
+                                 "%s is empty, which would switch this protection off: give it a value, or "
+                                 "%s (from the %s)",
+                                 protections[i],
+                                 config->origins[key] == PL_CONFIG_FLAG ? "leave the flag out"
+                                                                        : "unset the variable",
+                                 origin_names[config->origins[key]]);
+    }
+    return 0;
 }
 
 /* --- settings without an effect --- */
@@ -760,7 +781,7 @@ static const struct {
 } groups[] = {
     { "Common", " scripts watch data in-memory seed seed-var listen http " },
     { "Access",
-      " tls-cert tls-key access-keys line-access eval keys-file watch-secrets http-origins console " },
+      " tls-cert tls-key access access-keys line-access eval keys-file watch-secrets http-origins console " },
     { "Monitoring", " log-format log-level slow-ms log-rejected admin " },
     { "Storage",
       " partitions sync memory-mb vector-memory-mb archive-keep-mb hold compress runs runs-after-bytes"

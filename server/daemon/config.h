@@ -80,6 +80,9 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
 int pl_config_read_local(struct pl_config *config, struct pl_local_mode mode, int arg_count,
                          char *const *args, char *const *environment, struct pl_reason *why);
 
+/** PL_ECONFIG: a flag or variable for keys, TLS or the cluster secret is empty, as when a script lacks its secret. */
+int pl_config_check_empty(const struct pl_config *config, struct pl_reason *why);
+
 /**
  * Log the settings that were made, but have no effect in this mode. `cluster` may be NULL. False: call it again later, because
  * a node that is still joining does not know whether its cluster has a ring.

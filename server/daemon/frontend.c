@@ -94,6 +94,52 @@ bool pl_frontend_has_keys(const struct pl_frontend *f)
     return f->config->clients.access_keys.count > 0 || f->keyring != NULL;
 }
 
+static bool is_public(const struct pl_address *address)
+{
+    return address->host[0] != '\0' && !pl_address_is_loopback(address);
+}
+
+static const char *find_public_api_port(const struct pl_config *config)
+{
+    return is_public(&config->server.http) ? "--http" : is_public(&config->server.dax) ? "--dax" : NULL;
+}
+
+const char *pl_frontend_find_open_port(const struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+    bool has_keys = pl_frontend_has_keys(f);
+
+    if ((!has_keys || config->clients.line_access == PL_LINE_ACCESS_OPEN) &&
+        is_public(&config->server.listen))
+        return "--listen";
+    return has_keys ? NULL : find_public_api_port(config);
+}
+
+const char *pl_frontend_find_exposed_port(const struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+
+    if (pl_frontend_has_keys(f) || config->server.is_open)
+        return NULL;
+    return config->clients.line_access == PL_LINE_ACCESS_OPEN ? find_public_api_port(config)
+                                                              : pl_frontend_find_open_port(f);
+}
+
+int pl_frontend_check_access(struct pl_frontend *f)
+{
+    const char *port = f->config->local.imitates_local ? NULL : pl_frontend_find_exposed_port(f);
+    struct pl_reason why;
+
+    if (port == NULL)
+        return 0;
+    pl_reason_set(&why, 0,
+                  "other machines reach %s without an access key, and could read and write everything: set "
+                  "--keys-file or --access-keys. If the network protects this port, set --access open, or "
+                  "PERILUNE_ACCESS=open in a container",
+                  port);
+    return failed(f, "cannot start", PL_ECONFIG, &why);
+}
+
 int pl_frontend_load_keys(struct pl_frontend *f)
 {
     const struct pl_config *config = f->config;

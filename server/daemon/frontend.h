@@ -52,6 +52,15 @@ uint32_t pl_frontend_loop_count(const struct pl_config *config);
 void pl_frontend_open_handles(struct pl_frontend *f, uv_loop_t *uv);
 void pl_frontend_close_handles(struct pl_frontend *f);
 
+/** The flag of a client port that other machines reach and that asks for no access key; NULL: there is none. */
+const char *pl_frontend_find_open_port(const struct pl_frontend *f);
+
+/** The same, but only a port that neither --access nor --line-access permits. */
+const char *pl_frontend_find_exposed_port(const struct pl_frontend *f);
+
+/** PL_ECONFIG if there is such a port. `perilune local` may have one, like DynamoDB Local. */
+int pl_frontend_check_access(struct pl_frontend *f);
+
 /** Read the keys file, unless it was read before. */
 int pl_frontend_load_keys(struct pl_frontend *f);
 void pl_frontend_reload_keys(struct pl_frontend *f);

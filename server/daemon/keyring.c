@@ -7,11 +7,18 @@
 
 #include <sys/stat.h>
 
-int pl_keyring_load(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
-                    struct pl_reason *why)
+static bool is_open_to_all(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && S_ISREG(info.st_mode) && (info.st_mode & (S_IROTH | S_IWOTH)) != 0;
+}
+
+static int replace_keys(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
+                        struct pl_reason *why)
 {
     struct pl_key_set *set, *old;
-    int rc = pl_key_set_read(path, others, &set, why);
+    int rc = pl_key_set_read(path, others, keyring->set, &set, why);
 
     if (rc != 0)
         return rc;
@@ -23,14 +30,25 @@ int pl_keyring_load(struct pl_keyring *keyring, const char *path, const struct p
     return 0;
 }
 
+int pl_keyring_load(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
+                    struct pl_reason *why)
+{
+    int rc = replace_keys(keyring, path, others, why);
+
+    if (rc == 0 && is_open_to_all(path))
+        rc = pl_reason_set(why, PL_ECONFIG,
+                           "all users of this machine may read or write the keys file: run chmod o-rw %s",
+                           path);
+    return rc;
+}
+
 void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
                        struct pl_loop *const *loops, uint32_t loop_count, const struct pl_logger *logger)
 {
     struct pl_reason why = { { 0 } };
     /* An operator must see whether a revocation has worked. */
     struct pl_logger without_quota = pl_logger_without_quota(logger);
-    struct stat info;
-    int rc = pl_keyring_load(keyring, path, others, &why);
+    int rc = replace_keys(keyring, path, others, &why);
 
     if (rc != 0) {
         pl_log(&without_quota, PL_LOG_ERROR, "kept the old access keys", "%s", pl_reason_text(&why, rc));
@@ -38,8 +56,12 @@ void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struc
     }
     for (uint32_t i = 0; i < loop_count; i++)
         uv_async_send(&loops[i]->wake);
-    if (stat(path, &info) == 0 && (info.st_mode & (S_IROTH | S_IWOTH)) != 0)
-        pl_log(logger, PL_LOG_WARN, "the keys file is open to all users", "run chmod o-rw %s", path);
+    if (why.text[0] != '\0')
+        pl_log(&without_quota, PL_LOG_ERROR, "the keys file has a faulty line",
+               "%s. The sound lines apply, but the next start fails", why.text);
+    if (is_open_to_all(path))
+        pl_log(logger, PL_LOG_WARN, "the keys file is open to all users",
+               "run chmod o-rw %s, or the next start fails", path);
     pl_log(&without_quota, PL_LOG_INFO, "loaded the keys file", "keys=%u file=%s",
            pl_key_set_count_of_file(keyring->set), path);
 }

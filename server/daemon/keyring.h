@@ -16,11 +16,11 @@ struct pl_keyring {
     struct pl_key_set *set; /* NULL: none was loaded yet */
 };
 
-/** Replace the keys by those of the file and `others`. After PL_ECONFIG or PL_ENOMEM, the old ones stay. */
+/** At the start: take the keys of the file and `others`. PL_ECONFIG: the file is faulty, or open to all users. PL_ENOMEM. */
 int pl_keyring_load(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
                     struct pl_reason *why);
 
-/** The same, but log the result, and wake the loops. */
+/** Apply what is sound in the file, log the result, and wake the loops. If the file cannot be read, the old keys stay. */
 void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
                        struct pl_loop *const *loops, uint32_t loop_count, const struct pl_logger *logger);
 

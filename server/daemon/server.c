@@ -125,6 +125,7 @@ static struct pl_cluster_options cluster_options(struct server *server, FILE *ou
         .engine = server->config->engine,
         .watches_scripts = server->config->server.watches_scripts,
         .has_access_keys = pl_frontend_has_keys(&server->front),
+        .is_open = server->config->server.is_open,
         .logger = &server->logger,
         .out = out,
         .linked = linked,
@@ -503,7 +504,9 @@ static void look_after_cluster(struct server *server)
     if (rc == 0 || server->stopping)
         return;
     server->exit_code = PL_EXIT_CONFIG;
-    if (!decide_to_join_again(server, rc))
+    if (rc == PL_EAUTH)
+        failed(server, "stopping: this node has no access keys", rc, &why);
+    else if (!decide_to_join_again(server, rc))
         failed(server, "stopping: this node is no member any more", rc, &why);
     stop(server);
 }
@@ -655,7 +658,9 @@ static int start(struct server *server, FILE *out)
 {
     int rc;
 
-    rc = pl_frontend_load_keys(&server->front);
+    rc = pl_frontend_check_access(&server->front);
+    if (rc == 0)
+        rc = pl_frontend_load_keys(&server->front);
     if (rc == 0)
         rc = watch_scripts(server);
     if (rc == 0)
@@ -737,6 +742,7 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
         .dax = server->front.dax_listening ? &server->front.dax_listener.address : NULL,
         .admin = server->admin != NULL ? &server->config->server.admin : NULL,
+        .exposed_port = pl_frontend_find_exposed_port(&server->front),
         .has_console = server->front.http.has_console,
         .has_keys = pl_frontend_has_keys(&server->front),
         .has_tls = server->front.tls->keys != NULL,
@@ -772,7 +778,7 @@ static int serve(struct server *server, FILE *out)
     close_all(server);
     if (rc == 0 || rc == PL_ECLOSED) /* PL_ECLOSED: a signal came while it waited for other nodes */
         return server->exit_code;
-    return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
+    return rc == PL_ECONFIG || rc == PL_EAUTH ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
 }
 
 static int begin_rebuild(struct server *server, FILE *out)

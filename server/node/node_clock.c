@@ -25,6 +25,14 @@ static int64_t movable_wall_ms(void *state)
     return pl_clock_wall_ms(&view) + atomic_load(&node->advanced_ms);
 }
 
+static int64_t movable_latest_wall_ms(void *state)
+{
+    struct pl_node *node = state;
+    struct pl_clock view = pl_trusted_clock_view(&node->trust);
+
+    return pl_clock_latest_wall_ms(&view) + atomic_load(&node->advanced_ms);
+}
+
 void pl_node_init_clock(struct pl_node *node)
 {
     struct pl_trusted_clock_options options = {
@@ -40,7 +48,8 @@ void pl_node_init_clock(struct pl_node *node)
     pl_trusted_clock_init(&node->trust, &options);
     node->options.clock = pl_trusted_clock_view(&node->trust);
     if (node->options.has_movable_clock)
-        node->options.clock = (struct pl_clock){ movable_monotonic_ns, movable_wall_ms, node };
+        node->options.clock =
+            (struct pl_clock){ movable_monotonic_ns, movable_wall_ms, node, movable_latest_wall_ms };
     pl_pending_gaps_init(&node->pending_gaps);
 }
 
@@ -174,8 +183,8 @@ static void warn_of_expiry(struct pl_node *node)
     for (uint32_t i = 0; tables != NULL && i < tables->count; i++)
         if (tables->tables[i]->ttl_attribute.len > 0)
             pl_log(node->options.logger, PL_LOG_WARN, "items may expire early",
-                   "table %.*s: if the new time is right, expiry times from perilune.now() are %lld s too "
-                   "early until the clock is trusted. To keep such items, remove the table's ttl before then",
+                   "table %.*s: if the new time is right, expiry times computed before the step are %lld s "
+                   "too early. To keep such items, remove the table's ttl before the clock is trusted",
                    (int)tables->tables[i]->name.len, tables->tables[i]->name.data, (long long)step_s);
     node->has_warned_of_expiry = step_s > 0;
     pl_tables_unref(tables);

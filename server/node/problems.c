@@ -107,12 +107,33 @@ static void add_triggers(cJSON *rows, const struct pl_owned *owned, struct pl_ta
     cJSON_Delete(stats);
 }
 
+/* Such a table asks for replication, but has none. */
+static void add_global_table(cJSON *rows, const struct pl_engine_settings *settings,
+                             const struct pl_table *table)
+{
+    bool is_local = table->global == NULL, is_named = false;
+    cJSON *row;
+
+    for (uint32_t i = 0; settings->regions != NULL && i < table->region_count; i++)
+        is_named = is_named || pl_bytes_equal(table->regions[i], settings->region);
+    if (!is_named || (!is_local && table->global->state != PL_GLOBAL_DETACHED))
+        return;
+    row = add_row(rows, "global_table", pl_str(""), table->name);
+    pl_json_add_text(row, "state", is_local ? "local" : "detached");
+    pl_json_add_text(row, "event",
+                     is_local
+                         ? "is not replicated until all its regions have answered: see perilune region list"
+                         : "is detached, and refuses writes: see perilune region list");
+}
+
 static void add_table(cJSON *rows, const struct pl_owned *owned, struct pl_table *table)
 {
     for (uint32_t i = 0; i < owned->span_count; i++) {
         add_triggers(rows, owned, table, owned->spans[i]);
         add_migration(rows, owned, table, owned->spans[i]);
     }
+    if (owned->host->group == PL_META_GROUP)
+        add_global_table(rows, &owned->host->node->options.settings, table);
     for (uint32_t i = 0; owned->host->group == PL_META_GROUP && i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
 

@@ -87,6 +87,8 @@ bool trio_init_many(struct trio *trio, const char *program, const char *const *f
         if (i > 0)
             trio_add_flag(node, "--join", node->join);
     }
+    trio_add_flag(&trio->nodes[0], "--bootstrap-expect", "1");
+    trio_add_flag(&trio->nodes[0], "--name", trio->nodes[0].name);
     return true;
 }
 

@@ -10,7 +10,7 @@
  * Three nodes of one cluster: the real server three times, each with a directory of its own. They keep their addresses in all
  * their lives. One thread starts and ends them, and outlives them; others may use the ports. A ring may have more nodes.
  */
-enum { TRIO_NODES = 3, TRIO_NODES_MAX = 5, TRIO_FLAGS_MAX = 20, TRIO_RING = 0 };
+enum { TRIO_NODES = 3, TRIO_NODES_MAX = 5, TRIO_FLAGS_MAX = 24, TRIO_RING = 0 };
 
 struct trio_node {
     struct served served; /* `listen` is where clients reach it */

@@ -9,10 +9,11 @@
 enum { LOG_ROWS_MAX = 200 };
 
 /* In the order of the reply. A later release may report others, which come last. */
-enum kind { STORAGE, JOB, TRIGGER, DEAD_LETTERS, MIGRATION, INDEX, SCRIPT, WARNING, OTHER };
+enum kind { STORAGE, JOB, TRIGGER, DEAD_LETTERS, MIGRATION, INDEX, GLOBAL_TABLE, SCRIPT, WARNING, OTHER };
 
-static const char *const kind_names[OTHER] = { "storage",   "job",   "trigger", "dead_letters",
-                                               "migration", "index", "script",  "warning" };
+static const char *const kind_names[OTHER] = { "storage",      "job",       "trigger",
+                                               "dead_letters", "migration", "index",
+                                               "global_table", "script",    "warning" };
 
 /* A row while it is sorted. The texts belong to `row`, which belongs to the list. */
 struct entry {

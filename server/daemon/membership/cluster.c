@@ -31,6 +31,10 @@ struct pl_cluster {
     _Atomic(struct pl_peers *) peers;
     struct pl_neighbours neighbours;
     pthread_mutex_t wake_lock; /* of `options.wake` */
+
+    /* A node without keys refuses those that have some only until it knows a leader, so that keys can be introduced node by node. */
+    atomic_bool refuses_keys;
+    struct pl_reason keys_refusal; /* under the lock of `neighbours`; empty: there was none */
 };
 
 /* Nodes without a replica learn of a leader only from its status, and their requests wait for that. */
@@ -147,7 +151,15 @@ static bool peer_has_runs(void *state)
 
 static int admit(void *state, const struct pl_hello *hello, struct pl_reason *why)
 {
-    return pl_gate_admit(&((struct pl_cluster *)state)->neighbours, hello, why);
+    struct pl_cluster *cluster = state;
+
+    if (!atomic_load(&cluster->refuses_keys) || pl_gate_refuse_keys(hello, why) == 0)
+        return pl_gate_admit(&cluster->neighbours, hello, why);
+    pthread_mutex_lock(&cluster->neighbours.lock);
+    cluster->keys_refusal = *why;
+    pthread_mutex_unlock(&cluster->neighbours.lock);
+    tick_soon(cluster);
+    return PL_EINVALID;
 }
 
 static bool may_share_name(void *state, uint16_t node, uint16_t other)
@@ -385,19 +397,16 @@ static int discover(struct pl_cluster *cluster, uint32_t own_partitions, struct 
         memcpy(discovery->cluster, former->cluster, sizeof discovery->cluster);
         return 0;
     }
-    /* No member can be calling a port that the system has yet to choose. */
-    if (settings->join.count == 0 && (settings->peer.port == 0 || settings->bootstrap_expect == 1))
+    /* On a network, a creator first listens for its former cluster, in case the flag has outlived its disk. */
+    if (settings->join.count == 0 && settings->bootstrap_expect == 1 &&
+        (settings->peer.port == 0 || pl_address_is_loopback(&settings->peer)))
         return 0;
     pl_text_fill(options.self.name, sizeof options.self.name, cluster->name);
     options.self.partitions = own_partitions;
-    rc = pl_discovery_run(options, &settings->join, cluster->options.out, discovery, why);
+    rc = pl_discovery_run(options, &settings->join, cluster->refuses_keys, cluster->options.out, discovery,
+                          why);
     if (rc == 0)
         cluster->listen = discovery->listen;
-    if (rc == 0 && !discovery->found && settings->join.count == 0)
-        pl_log(cluster->options.logger, pl_address_is_loopback(&settings->peer) ? PL_LOG_INFO : PL_LOG_WARN,
-               "creating a new database", "%s",
-               "the directory is empty, and no member has called. If this node has lost its disk, stop it, "
-               "empty the directory, and add --join");
     return rc;
 }
 
@@ -452,6 +461,7 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
     if (cluster == NULL)
         return PL_ENOMEM;
     cluster->options = *options;
+    atomic_init(&cluster->refuses_keys, !options->has_access_keys && !options->is_open);
     pthread_mutex_init(&cluster->wake_lock, NULL);
     cluster->listen = options->settings.peer;
     cluster->member = (struct pl_node_cluster){ .transport = { .send = send_messages,
@@ -515,6 +525,34 @@ static void dial_all(struct pl_peers *peers, const struct pl_address_list *addre
         (void)pl_peers_dial(peers, &addresses->each[i]);
 }
 
+static bool knows_leader(const struct pl_roster *roster)
+{
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
+        if (node->status.leader != 0)
+            return true;
+    return roster->standing.leader != 0;
+}
+
+static int check_keys(struct pl_cluster *cluster, struct pl_reason *why)
+{
+    int rc = 0;
+
+    pthread_mutex_lock(&cluster->neighbours.lock);
+    if (cluster->keys_refusal.text[0] != '\0')
+        rc = pl_reason_set(why, PL_EAUTH, "%s", cluster->keys_refusal.text);
+    else if (knows_leader(&cluster->neighbours.roster))
+        atomic_store(&cluster->refuses_keys, false);
+    pthread_mutex_unlock(&cluster->neighbours.lock);
+    return rc;
+}
+
+static int tick(struct pl_cluster *cluster, struct pl_reason *why)
+{
+    int rc = pl_neighbours_tick(&cluster->neighbours, why);
+
+    return rc != 0 ? rc : check_keys(cluster, why);
+}
+
 /* The list is empty until the peers thread has taken the orders to dial. */
 static bool has_tried_all(struct pl_peers *peers)
 {
@@ -553,6 +591,8 @@ static int poll_listed(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 
     pl_neighbours_look(&cluster->neighbours, &roster);
     rc = pl_gate_check_join(&cluster->neighbours, &roster, links, count, why);
+    if (rc == 0)
+        rc = check_keys(cluster, why);
     if (rc != 0 || pl_discovery_have_all_joined(links, count, has_reached_itself, why))
         return rc;
     if (elapsed_ms < QUIET_WAIT_MS)
@@ -586,7 +626,7 @@ static int poll_join(void *state, uint64_t elapsed_ms, struct pl_reason *why)
     if (members.voter_count + members.learner_count != 1)
         return 0;
     is_over = elapsed_ms >= JOIN_WAIT_MS || has_tried_all(peers_of(cluster));
-    rc = pl_neighbours_tick(&cluster->neighbours, why);
+    rc = tick(cluster, why);
     if (rc == 0 && is_over)
         warn_if_alone(cluster);
     return rc != 0 || is_over ? rc : PL_WAITING;
@@ -604,7 +644,7 @@ static int poll_voters(void *state, uint64_t elapsed_ms, struct pl_reason *why)
     if (cluster->options.settings.bootstrap_expect < 3 ||
         (members->voter_count > 1 && members->old_voter_count != 1) || pl_node_failed(cluster->node) != 0)
         return 0;
-    rc = pl_neighbours_tick(&cluster->neighbours, why);
+    rc = tick(cluster, why);
     if (rc != 0)
         return rc;
     if (elapsed_ms < QUIET_WAIT_MS)
@@ -619,15 +659,16 @@ static int poll_voters(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 
 /*
  * Whoever restarts nodes one by one goes on when this one is ready, so it should have its vote by then. A failure ends the wait,
- * and the next tick reports it.
+ * and the next tick reports it, unless clients must not be served until then.
  */
 static int poll_admission(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
     struct pl_neighbours *neighbours = &((struct pl_cluster *)state)->neighbours;
     struct pl_roster roster;
+    int rc = tick(state, why);
 
-    if (pl_neighbours_tick(neighbours, why) != 0)
-        return 0;
+    if (rc != 0)
+        return rc == PL_EAUTH ? rc : 0;
     pl_neighbours_look(neighbours, &roster);
     if (atomic_load(&neighbours->is_admitted))
         return 0;
@@ -701,9 +742,7 @@ void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uin
 
 int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why)
 {
-    return cluster == NULL || atomic_load(&cluster->peers) == NULL
-               ? 0
-               : pl_neighbours_tick(&cluster->neighbours, why);
+    return cluster == NULL || atomic_load(&cluster->peers) == NULL ? 0 : tick(cluster, why);
 }
 
 /* A directory that this process has made cannot be an old copy. */

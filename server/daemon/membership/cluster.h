@@ -34,6 +34,7 @@ struct pl_cluster_options {
     /** Who this node was before its damaged files were set aside, or NULL. It rejoins under a new number, and replaces itself. */
     const struct pl_datadir_facts *former;
     bool has_access_keys; /* clients must prove who they are */
+    bool is_open;         /* it may lack keys although other nodes have some */
     bool watches_scripts;
     const struct pl_logger *logger;
     FILE *out; /* for start lines */
@@ -54,7 +55,8 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
 
 /**
  * A node with an empty directory waits here for other nodes (discovery.h). PL_ECONFIG, with a sentence: the secret, or the
- * directory. PL_ECLOSED: a signal ended the wait.
+ * directory. PL_EAUTH, also from pl_cluster_connect() and pl_cluster_tick(): this node lacks the access keys that others have.
+ * PL_ECLOSED: a signal ended the wait.
  */
 int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster **out, struct pl_reason *why);
 

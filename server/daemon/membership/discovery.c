@@ -29,6 +29,7 @@ struct search {
     uint64_t polled_ms;
     uint64_t unsettled_ms;     /* when this node last had a reason not to create the cluster */
     uint64_t name_deadline_ms; /* see gate.h */
+    bool refuses_keys;         /* as in pl_gate_refuse_keys() */
     atomic_bool is_expected;   /* a member has called this node by its name */
     atomic_bool has_met_outdated;
     struct pl_reason outdated; /* written once, before that flag is set */
@@ -238,6 +239,16 @@ static void note_outdated(void *state, const struct pl_reason *why)
     atomic_store(&search->has_met_outdated, true);
 }
 
+static int list_others(struct search *search, struct pl_reason *why)
+{
+    int rc = 0;
+
+    search->count = pl_peers_list(search->peers, search->others);
+    for (uint32_t i = 0; i < search->count && search->refuses_keys && rc == 0; i++)
+        rc = pl_gate_refuse_keys(&search->others[i].hello, why);
+    return rc;
+}
+
 static const struct pl_peer_status *find_member(const struct search *search)
 {
     for (const struct pl_peer_status *other = search->others; other < search->others + search->count; other++)
@@ -302,12 +313,12 @@ static int poll_addresses(struct search *search, uint64_t elapsed_ms, struct pl_
 {
     const char *name = search->self->name;
     const struct pl_peer_status *member;
-    int rc;
+    int rc = list_others(search, why);
 
-    search->count = pl_peers_list(search->peers, search->others);
-    rc = pl_gate_limit_wait_for_name(&search->name_deadline_ms,
-                                     pl_gate_is_name_refused(name, search->others, search->count), name,
-                                     elapsed_ms, why);
+    if (rc == 0)
+        rc = pl_gate_limit_wait_for_name(&search->name_deadline_ms,
+                                         pl_gate_is_name_refused(name, search->others, search->count), name,
+                                         elapsed_ms, why);
     if (rc == 0 && has_data(search->self) && search->self->expects != 0)
         rc = check_founder(search, why);
     if (rc != 0)
@@ -320,8 +331,8 @@ static int poll_addresses(struct search *search, uint64_t elapsed_ms, struct pl_
             await_address(&search->others[i], why);
         if (search->count == 0 && elapsed_ms >= SETTLE_MS)
             pl_reason_set(why, 0,
-                          "another node: --join leads only to this one. To create a cluster, start without "
-                          "--join, or give all nodes --bootstrap-expect");
+                          "another node: --join leads only to this one. To create a cluster, give all nodes "
+                          "--bootstrap-expect");
         return PL_WAITING;
     }
     return poll_creation(search, elapsed_ms, why);
@@ -336,15 +347,22 @@ static int poll_callers(struct search *search, uint64_t elapsed_ms, struct pl_re
 {
     const struct pl_peer_status *member;
     char address[PL_ADDRESS_TEXT_MAX];
+    int rc = list_others(search, why);
 
-    search->count = pl_peers_list(search->peers, search->others);
+    if (rc != 0)
+        return rc;
     member = find_member(search);
     if (atomic_load(&search->is_expected))
         return member != NULL ? 0 : PL_WAITING;
     if (elapsed_ms < pl_discovery_listen_ms(pl_peers_address(search->peers)))
         return PL_WAITING;
-    if (member == NULL)
+    if (member == NULL && search->self->expects != 0)
         return 0;
+    if (member == NULL)
+        return pl_reason_set(
+            why, PL_WAITING,
+            "a member of its cluster, because the directory is empty. To join a cluster, add "
+            "--join. To create one, start its nodes with --bootstrap-expect");
     pl_address_format(&member->address, address);
     return pl_reason_set(why, PL_ECONFIG,
                          "the directory is empty, but %s expects a member of its cluster at this address: "
@@ -400,11 +418,11 @@ static void conclude(const struct search *search, struct pl_discovery *out)
     out->replaces = atomic_load(&search->is_expected);
 }
 
-int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
-                     struct pl_discovery *out, struct pl_reason *why)
+int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, bool refuses_keys,
+                     FILE *progress, struct pl_discovery *out, struct pl_reason *why)
 {
     struct pl_hello self = options.self;
-    struct search search = { .self = &self, .join = join, .names.join = join };
+    struct search search = { .self = &self, .join = join, .names.join = join, .refuses_keys = refuses_keys };
     int rc;
 
     if (has_data(&self))

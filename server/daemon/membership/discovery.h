@@ -12,7 +12,8 @@
  *
  *     --join                 wait for any member, and join its cluster
  *     and --bootstrap-expect the same, but if at least N nodes are known and all are empty, the first by name creates the cluster
- *     neither                listen for as long as members take to dial again. Create a cluster only if none calls
+ *     --bootstrap-expect 1   alone: listen for as long as members take to dial again, and create a cluster if none calls
+ *     neither                wait until a member calls this node by its name
  *
  * A node that has data but no number looks too: a single server with --found, which creates the cluster whatever its name, or a
  * removed node with --rejoin. Its HELLO has `partitions` and no `expects`, so that no empty node of any release creates one.
@@ -30,10 +31,11 @@ struct pl_discovery {
 /**
  * Blocks until it is decided, and prints to `progress` what it waits for. `options.self` has the node's name and `expects`,
  * and `partitions` if it has data. PL_ECONFIG: a cluster calls that this node was not told to join, a node's release is too old,
- * or it is to found a cluster and another node has data too. Otherwise fails like pl_peers_start() and pl_waiting_run().
+ * or it is to found a cluster and another node has data too. PL_EAUTH: another node has access keys, and this one `refuses_keys`.
+ * Otherwise fails like pl_peers_start() and pl_waiting_run().
  */
-int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
-                     struct pl_discovery *out, struct pl_reason *why);
+int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, bool refuses_keys,
+                     FILE *progress, struct pl_discovery *out, struct pl_reason *why);
 
 /** The rule of --bootstrap-expect. If it returns false, `awaited` says what the node waits for, or is unchanged. */
 bool pl_discovery_may_create(const struct pl_hello *self, const struct pl_peer_status *others, uint32_t count,
@@ -53,7 +55,7 @@ bool pl_discovery_has_met_all(const struct pl_hello *self, const struct pl_addre
 bool pl_discovery_have_all_joined(const struct pl_peer_status *others, uint32_t count,
                                   bool has_reached_itself, struct pl_reason *awaited);
 
-/** How long an empty node without --join listens at `peer` for members before it creates a cluster. */
+/** How long an empty node without --join listens at `peer` until all members must have called. */
 uint32_t pl_discovery_listen_ms(const struct pl_address *peer);
 
 /** A random node number that is neither the founder's nor in `taken`. */

@@ -16,6 +16,16 @@ const char *pl_gate_find_unsupported(const struct pl_hello *hello, pl_feature_se
     return pl_feature_word(features & ~hello->features);
 }
 
+int pl_gate_refuse_keys(const struct pl_hello *other, struct pl_reason *why)
+{
+    if (other->keys != PL_HELLO_WITH_KEYS)
+        return 0;
+    return pl_reason_set(why, PL_EAUTH,
+                         "%s requires access keys, and a node without keys would serve the same data to "
+                         "anybody: start that node with the same keys, or with --access open",
+                         other->name);
+}
+
 /* ---- on the peers thread ---------------------------------------------------------------------------- */
 
 /* As of the last tick. The peers thread outlives the engine, so it must not ask the engine itself. */

@@ -10,6 +10,9 @@
 /** The word for one of `features` that the node lacks; NULL: it supports them all. */
 const char *pl_gate_find_unsupported(const struct pl_hello *hello, pl_feature_set features);
 
+/** PL_EAUTH, with a sentence, if `other` has access keys. For a node that has none, and is not meant to be open. */
+int pl_gate_refuse_keys(const struct pl_hello *other, struct pl_reason *why);
+
 /** True if this node is the whole cluster. */
 bool pl_gate_is_only_member(const struct pl_roster *roster);
 

@@ -386,7 +386,7 @@ static void introduce(struct pl_peer_node *node)
     }
 }
 
-/* The node is not refused, because keys are introduced by restarting one node at a time. */
+/* Such a node has --access open, or was running before the other got keys. */
 static void warn_of_missing_keys(const struct pl_peers *peers, const struct pl_hello *node,
                                  const struct pl_hello *other)
 {

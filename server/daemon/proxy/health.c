@@ -20,7 +20,7 @@ struct pl_origin_probe {
     uv_timer_t timer;
     struct pl_origin_call call;
     struct witness *witnesses;
-    bool is_under_way, has_advised;
+    bool is_under_way;
 };
 
 void pl_origin_report_success(struct pl_proxy *proxy)
@@ -111,7 +111,6 @@ static void probed(struct pl_origin_call *call, const struct pl_origin_answer *r
 {
     struct pl_origin_probe *probe = pl_container_of(call, struct pl_origin_probe, call);
     struct pl_proxy *proxy = probe->thread->proxy;
-    char id[PL_PROXY_DATABASE_ID_MAX];
     struct pl_reason why;
 
     probe->is_under_way = false;
@@ -121,12 +120,6 @@ static void probed(struct pl_origin_call *call, const struct pl_origin_answer *r
         pl_reason_set(&why, 0, "%s%.*s", reply->rc != 0 ? "" : "the origin answers ", (int)reply->text.len,
                       reply->text.data);
         pl_origin_report_failure(proxy, &why);
-    }
-    pl_proxy_database_id(proxy, id);
-    if (id[0] != '\0' && !pl_proxy_is_watching(proxy) && !probe->has_advised) {
-        probe->has_advised = true;
-        pl_log(proxy->options.logger, PL_LOG_WARN, "writes at the origin are unseen until the TTL", "%s",
-               "the origin is Perilune: with --origin-line HOST:PORT they are seen at once");
     }
 }
 

@@ -61,6 +61,16 @@ static void forget_database(struct pl_proxy *proxy)
     pl_cache_invalidate_table(proxy->cache, NULL, pl_proxy_now_ns());
 }
 
+/* Only Perilune names its database. It could report its writes, so nobody expects old entries from its cache. */
+static void pass_reads_unless_watching(struct pl_proxy *proxy)
+{
+    if (!pl_proxy_is_watching(proxy) && !proxy->options.settings.accepts_stale &&
+        !atomic_exchange(&proxy->passes_reads, true))
+        pl_log(proxy->options.logger, PL_LOG_WARN, "the cache passes all reads on", "%s",
+               "the origin is Perilune, and its writes would be unseen until the TTL ends: add --origin-line "
+               "HOST:PORT, or --origin-line off to accept old entries");
+}
+
 bool pl_proxy_check_database(struct pl_proxy *proxy, uint32_t address, const char *name, struct pl_bytes id,
                              struct pl_bytes instance, struct pl_reason *why)
 {
@@ -68,6 +78,7 @@ bool pl_proxy_check_database(struct pl_proxy *proxy, uint32_t address, const cha
     enum pl_identity_verdict verdict;
     bool is_copy;
 
+    pass_reads_unless_watching(proxy);
     pthread_mutex_lock(&proxy->lock);
     memcpy(known, proxy->identity.id, sizeof known);
     is_copy = pl_bytes_equal(id, pl_str(known));

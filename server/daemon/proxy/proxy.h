@@ -37,6 +37,7 @@ enum { PL_PROXY_DATABASE_ID_MAX = PL_IDENTITY_BYTES };
 
 struct pl_proxy_settings {
     PL_CACHE_SETTINGS(PL_SETTING_FIELD, PL_SETTING_SKIP)
+    bool accepts_stale; /* --origin-line off was given */
 };
 
 /** Pointers are lent until pl_proxy_close(). */
@@ -69,6 +70,7 @@ struct pl_proxy {
     atomic_int spare_connections;      /* to the origin, beyond one for each thread */
     _Atomic uint64_t starved_until_ms; /* a thread lacks its share of them; by uv_now() */
     atomic_int health;                 /* see pl_origin_check_health() */
+    atomic_bool passes_reads;          /* the origin is Perilune, and --origin-line is missing */
     atomic_bool wants_probe;
     atomic_bool is_key_refused; /* by the origin, since its last good reply */
     atomic_uint silent_lines;   /* a bit for each address of --origin-line (protocol/line/line_client.h) */

@@ -16,13 +16,16 @@ static struct pl_operation *parts_of(struct pl_operation *op, uint32_t *count)
     return op->name == PL_OP_BATCH_GET ? op->children : op;
 }
 
-static bool may_cache(const struct pl_proxy_settings *settings, struct pl_operation *op)
+static bool may_cache(const struct pl_proxy *proxy, struct pl_operation *op)
 {
+    const struct pl_proxy_settings *settings = &proxy->options.settings;
     bool reads_items = op->name == PL_OP_GET || op->name == PL_OP_BATCH_GET;
     bool walks = op->name == PL_OP_QUERY || op->name == PL_OP_SCAN;
     uint32_t count;
     const struct pl_operation *parts = parts_of(op, &count);
 
+    if (proxy->passes_reads)
+        return false;
     for (uint32_t i = 0; i < count; i++)
         if (parts[i].asked.consistent || parts[i].asked.is_fill)
             return false;
@@ -67,7 +70,7 @@ enum pl_read_step pl_proxy_prepare(struct pl_proxy_thread *thread, struct pl_ope
     struct loading *l;
     uint32_t part = 0;
 
-    if (!may_cache(&thread->proxy->options.settings, op))
+    if (!may_cache(thread->proxy, op))
         return PL_READ_PASS;
     missing = find_missing(thread, op, &part);
     if (missing == NULL) {

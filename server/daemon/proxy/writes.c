@@ -205,7 +205,7 @@ bool pl_proxy_wrote(struct pl_proxy_thread *thread, struct pl_operation *op, enu
     case PL_OP_DELETE:
         invalidate_item(thread, &op->asked, outcome);
         if (outcome == PL_WRITE_DONE && op->parent == NULL && settings->write == PL_WRITE_THROUGH &&
-            settings->item_ttl_ms > 0)
+            settings->item_ttl_ms > 0 && !thread->proxy->passes_reads)
             write_through(thread, &op->asked);
         break;
     case PL_OP_BATCH_WRITE:

@@ -604,8 +604,19 @@ void pl_region_serve_rejoin(struct pl_flow *flow)
 
 static void found_kept(struct pl_flow *flow)
 {
-    if (flow->table != NULL && !pl_region_has_incarnation(flow->table))
+    if (pl_flow_items(flow) > 0 || pl_region_replaces_table(flow->table))
         pl_region_found(flow, pl_flow_end);
+    else
+        pl_flow_end(flow);
+}
+
+/* A table with items would only be detached again if it asked the others. */
+static void count_kept(struct pl_flow *flow)
+{
+    if (flow->table != NULL && !pl_region_has_incarnation(flow->table))
+        pl_flow_survey(flow, false, found_kept);
+    else if (flow->table != NULL && flow->table->global->state == PL_GLOBAL_DETACHED)
+        pl_flow_retry(flow);
     else
         pl_flow_end(flow);
 }
@@ -618,8 +629,7 @@ static void keep_table(struct pl_flow *flow)
     if (flow->table->global->state != PL_GLOBAL_DETACHED && is_wanted)
         pl_region_found(flow, pl_flow_end);
     else
-        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""),
-                       is_wanted && pl_region_replaces_table(flow->table) ? found_kept : pl_flow_end);
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), is_wanted ? count_kept : pl_flow_end);
 }
 
 static void keep_unless_active(struct pl_flow *flow)

@@ -186,11 +186,6 @@ static void join_or_found(struct pl_flow *flow)
         pl_flow_refuse(flow, rc, &why);
 }
 
-bool pl_region_replaces_table(const struct pl_table *table)
-{
-    return table->origin.source_id != 0 && pl_bytes_equal(table->origin.table_name, table->name);
-}
-
 /* If another region still has the table that was replaced here, founding would split it. */
 static void found_replacement(struct pl_flow *flow)
 {
@@ -217,25 +212,81 @@ static void found_replacement(struct pl_flow *flow)
         pl_flow_refuse(flow, rc, &why);
 }
 
+/* The table keeps its items for reads. Its own entry stays `joining`, which shows that it has never been active. */
+static void give_way(struct pl_flow *flow)
+{
+    struct pl_incarnation own = new_incarnation(flow->regions, PL_GLOBAL_JOINING);
+
+    pl_flow_store(flow, &(struct pl_global){ PL_GLOBAL_DETACHED, own.id, own.id, &own, 1 }, pl_flow_end);
+}
+
+/*
+ * Of two regions with items that ask at once, the first by name wins. But the other may have asked before this one had `regions`,
+ * and may be founding the table now. So the first waits until the other has stored its decision.
+ */
+static void found_or_give_way(struct pl_flow *flow)
+{
+    struct pl_bytes here = flow->regions->options.name, later_rival = { 0 };
+    bool is_global = false, has_earlier_rival = false;
+    struct pl_reason why;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < flow->table->region_count; i++) {
+        struct pl_bytes region = flow->table->regions[i];
+        struct pl_region_view view;
+        int found;
+
+        if (pl_bytes_equal(region, here))
+            continue;
+        found = pl_region_view_of(flow, region, &view, rc == 0 ? &why : NULL);
+        if (found != 0)
+            rc = rc != 0 ? rc : found;
+        else if (view.global.own != 0)
+            is_global = is_global || view.global.state != PL_GLOBAL_DETACHED;
+        else if (view.wants_to_found && view.items > 0 && pl_bytes_compare(region, here) < 0)
+            has_earlier_rival = true;
+        else if (view.wants_to_found && view.items > 0)
+            later_rival = region;
+    }
+    if (is_global || (rc == 0 && has_earlier_rival))
+        give_way(flow);
+    else if (rc != 0)
+        pl_flow_fail(flow, rc, "%.*s is not replicated until all its regions have answered: %s",
+                     PL_SHOWN(flow->name), why.text);
+    else if (later_rival.len > 0)
+        pl_flow_fail(flow, PL_EREGION,
+                     "%.*s is not replicated until %.*s, which has items too, has given way",
+                     PL_SHOWN(flow->name), PL_SHOWN(later_rival));
+    else
+        pl_region_found(flow, pl_flow_end);
+}
+
+static void ask_named_regions(struct pl_flow *flow, pl_flow_step *step)
+{
+    pl_flow_forget(flow);
+    for (uint32_t i = 0; i < flow->table->region_count; i++)
+        if (!pl_bytes_equal(flow->table->regions[i], flow->regions->options.name))
+            pl_region_view_exchange(flow, "SYNC", flow->table->regions[i], true);
+    pl_flow_then(flow, step);
+}
+
 /* The table is local or undecided, and its items are counted. */
 static void decide(struct pl_flow *flow)
 {
     const struct pl_table *table = flow->table;
     bool has_items = pl_flow_items(flow) > 0;
+    bool serves_meanwhile = has_items && !pl_region_replaces_table(table);
 
-    if (table->origin.fill_id != 0) {
+    if (table->origin.fill_id != 0)
         pl_flow_end(flow);
-    } else if (has_items && !pl_region_replaces_table(table)) {
-        pl_region_found(flow, pl_flow_end);
-    } else if (table->global == NULL) {
+    else if (serves_meanwhile && table->global != NULL)
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), pl_flow_end);
+    else if (serves_meanwhile)
+        ask_named_regions(flow, found_or_give_way);
+    else if (table->global == NULL)
         pl_region_block(flow, pl_flow_end);
-    } else {
-        pl_flow_forget(flow);
-        for (uint32_t i = 0; i < table->region_count; i++)
-            if (!pl_bytes_equal(table->regions[i], flow->regions->options.name))
-                pl_region_view_exchange(flow, "SYNC", table->regions[i], true);
-        pl_flow_then(flow, has_items ? found_replacement : join_or_found);
-    }
+    else
+        ask_named_regions(flow, has_items ? found_replacement : join_or_found);
 }
 
 /* A JOIN blocks a table that has no `regions`, and its node may have ended before it was done. */

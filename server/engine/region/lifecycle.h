@@ -14,6 +14,7 @@
  *       └─────── keep ────────┴────── rejoin ─────────────────────────┘
  *
  * An undecided table is `joining` without an incarnation. It refuses clients, so it stays empty while it asks the others.
+ * A local table with items serves clients while it asks. It founds the global table, or is detached if another region does that.
  */
 
 /** Begin the duties of the watch that are due. */
@@ -37,9 +38,6 @@ int pl_region_check_peer(const struct pl_flow *flow, struct pl_bytes region,
 /** 0 if `view` is that of `other`, which takes part in the table and knows this incarnation. */
 int pl_region_check_knows(const struct pl_flow *flow, const struct pl_incarnation *other,
                           const struct pl_region_view *view, struct pl_reason *why);
-
-/** Whether the table was restored under its own name. It then becomes global only if no other region has the former one. */
-bool pl_region_replaces_table(const struct pl_table *table);
 
 /* These end a step (flow.h). */
 

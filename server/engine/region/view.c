@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/view.h"
 
+#include "engine/catalog/schema_region.h"
 #include "engine/region/notes.h"
 #include "engine/region/settings.h"
 
@@ -66,6 +67,26 @@ bool pl_region_is_wanted(const struct pl_regions *regions, const struct pl_table
     return regions->options.name_count > 0 && pl_region_is_named(table, regions->options.name);
 }
 
+bool pl_region_replaces_table(const struct pl_table *table)
+{
+    return table->origin.source_id != 0 && pl_bytes_equal(table->origin.table_name, table->name);
+}
+
+bool pl_region_wants_to_found(const struct pl_regions *regions, const struct pl_table *table)
+{
+    struct pl_reason why;
+
+    return !pl_region_has_incarnation(table) && pl_region_is_wanted(regions, table) &&
+           !pl_region_replaces_table(table) && pl_schema_check_may_be_global(table, &why) == 0;
+}
+
+/* A founder's own entry is active from the start, unless it has given way to another region. */
+static bool has_given_way(const struct pl_global *global)
+{
+    return global->own != 0 && global->own == global->founder &&
+           pl_global_find(global, global->own)->state == PL_GLOBAL_JOINING;
+}
+
 /* Empty: --regions has all regions that have joined the table. */
 static struct pl_bytes find_unlinked(const struct pl_regions *regions, const struct pl_global *global)
 {
@@ -85,6 +106,13 @@ void pl_region_find_obstacle(const struct pl_regions *regions, const struct pl_t
     if (global == NULL && table->region_count > 0 && !pl_region_is_named(table, regions->options.name))
         pl_reason_set(why, 0, "its regions do not include %.*s, so writes here are not replicated",
                       PL_SHOWN(regions->options.name));
+    else if (global != NULL && global->state == PL_GLOBAL_DETACHED && !global->is_dropped &&
+             has_given_way(global))
+        pl_reason_set(
+            why, 0,
+            "it has items of its own, and another region has made it global: export them, run perilune "
+            "region rejoin %.*s --discard, and import them",
+            PL_SHOWN(table->name));
     else if (global != NULL && global->state == PL_GLOBAL_DETACHED && !global->is_dropped)
         pl_reason_set(why, 0, "%s: perilune region rejoin %.*s --discard replaces its items with the others'",
                       pl_region_is_removed(global, global->own) ? "this region was removed"
@@ -261,6 +289,8 @@ void pl_region_view_write(struct pl_flow *flow)
         pl_message_put_flag(&flow->out, "attached", true);
         pl_message_put_number(&flow->out, "code", pl_region_code_hash(flow));
     }
+    if (pl_region_wants_to_found(flow->regions, table))
+        pl_message_put_flag(&flow->out, "founds", true);
     if (table->global != NULL && table->global->own != 0)
         write_global(&flow->out, table->global);
 }
@@ -325,6 +355,7 @@ int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message,
         .exists = pl_message_has(message, "keys"),
         .has_module = pl_message_has(message, "module"),
         .is_attached = pl_message_has(message, "attached"),
+        .wants_to_found = pl_message_has(message, "founds"),
         .keys = pl_message_text(message, "keys"),
         .definition_hash = pl_message_number(message, "module", UINT64_MAX),
         .code_hash = pl_message_number(message, "code", UINT64_MAX),

@@ -11,6 +11,7 @@
 struct pl_region_view {
     bool exists;
     bool has_module, is_attached; /* a module defines the table, or only adds functions */
+    bool wants_to_found;          /* see pl_region_wants_to_found() */
     struct pl_global global;      /* `own` is 0 unless it has joined or founded a global table */
     struct pl_bytes keys;
     uint64_t definition_hash, code_hash; /* the second is 0 if a spare has answered */
@@ -90,6 +91,12 @@ void pl_region_find_obstacle(const struct pl_regions *regions, const struct pl_t
 
 /** Whether the table's definition asks this server to make it global. */
 bool pl_region_is_wanted(const struct pl_regions *regions, const struct pl_table *table);
+
+/** Whether the table was restored under its own name. It then becomes global only if no other region has the former one. */
+bool pl_region_replaces_table(const struct pl_table *table);
+
+/** Whether the table is not global yet, and will be made so here if it has items and no other region comes first. */
+bool pl_region_wants_to_found(const struct pl_regions *regions, const struct pl_table *table);
 
 /** `table` may be NULL. */
 static inline bool pl_region_has_incarnation(const struct pl_table *table)

@@ -206,7 +206,7 @@ static bool wake_next(struct pl_shard *shard, struct pl_read_watch *watch)
 static bool is_unchanged(struct pl_shard *shard, const struct pl_read_watch *watch)
 {
     if (watch->until_ms != 0)
-        return pl_clock_wall_ms(&shard->options.clock) < watch->until_ms;
+        return pl_clock_latest_wall_ms(&shard->options.clock) < watch->until_ms;
     return pl_shard_renew_view(shard) == 0 &&
            pl_read_check(&watch->read, shard->seed, &shard->evaluator.view) == 0;
 }
@@ -360,7 +360,7 @@ static void sweep_call(struct pl_shard *shard, struct pl_wait *wait, bool must_p
 static void sweep(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_parked_calls *parked = shard->parked;
-    int64_t wall_ms = pl_clock_wall_ms(&shard->options.clock);
+    int64_t wall_ms = pl_clock_latest_wall_ms(&shard->options.clock);
 
     parked->last_sweep_ns = now_ns;
     parked->next_sweep_ns = now_ns + SWEEP_MS * PL_MS_NS + parked->count * IDLE_PAUSE_NS;
@@ -490,7 +490,7 @@ static int join_cohort(struct pl_shard *shard, struct pl_wait *wait, struct pl_b
     parked->used_bytes += wait->used_bytes;
     atomic_fetch_add(&wait->counts->parked, 1);
     schedule_sweep(parked, wait->deadline_ns);
-    check_timer(parked, cohort->timer, now_ns, pl_clock_wall_ms(&shard->options.clock));
+    check_timer(parked, cohort->timer, now_ns, pl_clock_latest_wall_ms(&shard->options.clock));
     return 0;
 }
 

@@ -29,7 +29,7 @@ static uint32_t await_change(const struct pl_blocking_call *blocking, uint64_t c
     uint32_t left_ms;
 
     while ((left_ms = time_left_ms(blocking, deadline_ns)) > 0 && count_changes(blocking) == changes &&
-           (until_ms == 0 || pl_clock_wall_ms(&blocking->clock) < until_ms)) {
+           (until_ms == 0 || pl_clock_latest_wall_ms(&blocking->clock) < until_ms)) {
         if (blocking->has_given_clock || usleep(1000 * (left_ms < PAUSE_MS ? left_ms : PAUSE_MS)) != 0)
             return 0;
         blocking->do_timed_work(blocking->call->db);

@@ -71,7 +71,7 @@ static void begin_run(struct pl_wait *wait)
         forget_runs(pl_procedure_call_of(wait->call));
     wait->is_wanted = wait->is_woken = wait->must_poll = false;
     wait->until_ms = 0;
-    wait->began_ms = pl_clock_wall_ms(&wait->clock);
+    wait->began_ms = pl_clock_latest_wall_ms(&wait->clock);
 }
 
 static int call_named(const struct pl_operation *op, struct pl_script *script,

@@ -63,9 +63,16 @@ static int64_t script_wall_ms(void *state)
     return pl_clock_wall_ms(&pool->options.clock);
 }
 
+static int64_t script_latest_wall_ms(void *state)
+{
+    struct pl_workers *pool = state;
+
+    return pl_clock_latest_wall_ms(&pool->options.clock);
+}
+
 struct pl_clock pl_workers_script_clock(struct pl_workers *pool)
 {
-    return (struct pl_clock){ .monotonic_ns = script_monotonic_ns, .wall_ms = script_wall_ms, .state = pool };
+    return (struct pl_clock){ script_monotonic_ns, script_wall_ms, pool, script_latest_wall_ms };
 }
 
 void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts)

@@ -188,6 +188,7 @@ static int check_secret(struct pl_bytes secret, struct pl_reason *why)
     return 0;
 }
 
+/* A faulty line also adds a key, which has no grants. */
 static int add_line(struct pl_key_set *set, struct pl_bytes line, struct pl_reason *why)
 {
     struct pl_access_key key = { .is_limited = true };
@@ -206,10 +207,22 @@ static int add_line(struct pl_key_set *set, struct pl_bytes line, struct pl_reas
     rc = check_secret(key.secret, why);
     if (rc == 0)
         rc = take_permissions(line, &set->grants, why);
+    if (rc != 0)
+        set->grants.len = grants_before;
     key.grant_count = (uint32_t)((set->grants.len - grants_before) / sizeof(struct pl_grant));
     pl_buf_append(&set->keys, &key, sizeof key);
     set->count_of_file++;
     return rc;
+}
+
+static struct pl_bytes take_line(struct pl_bytes *text)
+{
+    struct pl_bytes line = pl_bytes(text->data, 0);
+
+    while (line.len < text->len && !is_one_of(text->data[line.len], "\r\n"))
+        line.len++;
+    skip(text, line.len + (line.len < text->len));
+    return line;
 }
 
 static int add_lines(struct pl_key_set *set, const char *path, struct pl_reason *why)
@@ -220,14 +233,10 @@ static int add_lines(struct pl_key_set *set, const char *path, struct pl_reason 
     if (pl_text_clean(set->text, &text.len, &said) != 0)
         return pl_reason_set(why, PL_ECONFIG, "%s:1: %s", path, said.text);
     explicit_bzero(set->text + text.len, set->text_bytes - text.len);
-    for (unsigned number = 1; text.len > 0; number++) {
-        const char *end = memchr(text.data, '\n', text.len);
-        size_t len = end == NULL ? text.len : (size_t)(end - text.data);
-
-        if (add_line(set, pl_bytes(text.data, len), &said) != 0)
+    set->text_bytes = text.len;
+    for (unsigned number = 1; text.len > 0; number++)
+        if (add_line(set, take_line(&text), &said) != 0)
             return pl_reason_set(why, PL_ECONFIG, "%s:%u: %s", path, number, said.text);
-        skip(&text, len + (end != NULL));
-    }
     return 0;
 }
 
@@ -302,18 +311,27 @@ static int complete(struct pl_key_set *set, const struct pl_access_keys *others)
     return 0;
 }
 
-int pl_key_set_parse(const char *path, struct pl_bytes text, const struct pl_access_keys *others,
-                     struct pl_key_set **out, struct pl_reason *why)
+static struct pl_key_set *new_set(struct pl_bytes text)
 {
     struct pl_key_set *set = calloc(1, sizeof *set + text.len);
-    int rc;
 
     if (set == NULL)
-        return PL_ENOMEM;
+        return NULL;
     atomic_init(&set->references, 1);
     set->text_bytes = text.len;
     if (text.len > 0)
         memcpy(set->text, text.data, text.len);
+    return set;
+}
+
+int pl_key_set_parse(const char *path, struct pl_bytes text, const struct pl_access_keys *others,
+                     struct pl_key_set **out, struct pl_reason *why)
+{
+    struct pl_key_set *set = new_set(text);
+    int rc;
+
+    if (set == NULL)
+        return PL_ENOMEM;
     rc = add_lines(set, path, why);
     if (rc == 0)
         rc = complete(set, others);
@@ -353,6 +371,100 @@ void pl_key_set_unref(struct pl_key_set *set)
     free(set);
 }
 
+/* --- a text with faults --- */
+
+static void wipe(struct pl_buf *text)
+{
+    if (text->data != NULL)
+        explicit_bzero(text->data, text->len);
+    pl_buf_deinit(text);
+}
+
+/* From the ID on. The key is one of the set's file. */
+static struct pl_bytes line_with(const struct pl_key_set *set, const struct pl_access_key *key)
+{
+    struct pl_bytes rest = pl_bytes(key->id.data, (size_t)(set->text + set->text_bytes - key->id.data));
+
+    return take_line(&rest);
+}
+
+/* The line that counts for the keys from `first` to `end`, which have the same ID. Empty: none does. */
+static struct pl_bytes choose_line(const struct pl_key_set *draft, const struct pl_access_key *first,
+                                   const struct pl_access_key *end, const struct pl_key_set *old)
+{
+    const struct pl_access_key *before = pl_access_key_find(&old->view, first->id), *sound = NULL;
+    uint32_t sound_count = 0;
+    bool has_old_secret = false;
+
+    if (!first->is_limited || first->id.len == 0)
+        return pl_str("");
+    for (const struct pl_access_key *key = first; key < end; key++) {
+        sound = key->grant_count > 0 ? key : sound;
+        sound_count += key->grant_count > 0;
+        has_old_secret = has_old_secret || (before != NULL && pl_bytes_equal(key->secret, before->secret));
+    }
+    if (sound_count == 1)
+        return line_with(draft, sound);
+    return has_old_secret ? line_with(old, before) : pl_str("");
+}
+
+/* The buffer gets its size once, so that no copy of a secret is left in freed memory. */
+static int choose_lines(const struct pl_key_set *draft, const struct pl_key_set *old, struct pl_buf *out)
+{
+    const struct pl_access_key *keys = draft->view.keys, *end = keys + draft->view.count;
+
+    if (pl_buf_reserve(out, draft->text_bytes + old->text_bytes + draft->view.count) == NULL)
+        return PL_ENOMEM;
+    for (const struct pl_access_key *first = keys, *next = keys; first < end; first = next) {
+        while (next < end && pl_bytes_equal(next->id, first->id))
+            next++;
+        pl_buf_append_bytes(out, choose_line(draft, first, next, old));
+        pl_buf_append_byte(out, '\n');
+    }
+    return 0;
+}
+
+/* A line may have a comment in another encoding, so the result has none. */
+static void blank_comments(struct pl_key_set *set)
+{
+    struct pl_bytes text = pl_bytes(set->text, set->text_bytes);
+
+    while (text.len > 0) {
+        struct pl_bytes line = take_line(&text);
+
+        for (size_t i = 1; i < line.len; i++)
+            if (line.data[i] == '#' && is_one_of(line.data[i - 1], " \t"))
+                memset(set->text + (line.data - set->text) + i, ' ', line.len - i);
+    }
+}
+
+int pl_key_set_salvage(struct pl_bytes text, const struct pl_access_keys *others,
+                       const struct pl_key_set *old, struct pl_key_set **out)
+{
+    struct pl_buf chosen = { 0 };
+    struct pl_key_set *draft;
+    int rc;
+
+    if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
+        return PL_ECONFIG;
+    if (pl_bytes_has_prefix(text, pl_str("\xEF\xBB\xBF")))
+        skip(&text, 3);
+    draft = new_set(text);
+    if (draft == NULL)
+        return PL_ENOMEM;
+    blank_comments(draft);
+    for (text = pl_bytes(draft->text, draft->text_bytes); text.len > 0;)
+        (void)add_line(draft, take_line(&text), NULL);
+    rc = complete(draft, others);
+    if (rc == 0)
+        rc = choose_lines(draft, old, &chosen);
+    if (rc == 0)
+        rc = pl_key_set_parse("", pl_buf_view(&chosen), others, out, NULL);
+    wipe(&chosen);
+    pl_key_set_unref(draft);
+    return rc;
+}
+
 /* --- the file --- */
 
 static int cannot_read(const char *path, const char *cause, struct pl_reason *why)
@@ -360,7 +472,7 @@ static int cannot_read(const char *path, const char *cause, struct pl_reason *wh
     return pl_reason_set(why, PL_ECONFIG, "cannot read the keys file %s: %s", path, cause);
 }
 
-/* The buffer gets its size once, so that no copy of a secret is left in freed memory. */
+/* As above, the buffer gets its size once. */
 int pl_key_set_read_text(int fd, const char *path, struct pl_buf *text, struct pl_reason *why)
 {
     struct stat info;
@@ -383,8 +495,8 @@ int pl_key_set_read_text(int fd, const char *path, struct pl_buf *text, struct p
     return text->len == (size_t)info.st_size ? 0 : cannot_read(path, "it changed while it was read", why);
 }
 
-int pl_key_set_read(const char *path, const struct pl_access_keys *others, struct pl_key_set **out,
-                    struct pl_reason *why)
+int pl_key_set_read(const char *path, const struct pl_access_keys *others, const struct pl_key_set *old,
+                    struct pl_key_set **out, struct pl_reason *why)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* else a pipe would wait for its writer */
     struct pl_buf text = { 0 };
@@ -394,10 +506,11 @@ int pl_key_set_read(const char *path, const struct pl_access_keys *others, struc
         return cannot_read(path, strerror(errno), why);
     rc = pl_key_set_read_text(fd, path, &text, why);
     close(fd);
-    if (rc == 0)
+    if (rc == 0) {
         rc = pl_key_set_parse(path, pl_buf_view(&text), others, out, why);
-    if (text.data != NULL)
-        explicit_bzero(text.data, text.len);
-    pl_buf_deinit(&text);
+        if (rc == PL_ECONFIG && old != NULL)
+            rc = pl_key_set_salvage(pl_buf_view(&text), others, old, out);
+    }
+    wipe(&text);
     return rc;
 }

@@ -21,9 +21,16 @@ struct pl_key_set;
 int pl_key_set_parse(const char *path, struct pl_bytes text, const struct pl_access_keys *others,
                      struct pl_key_set **out, struct pl_reason *why);
 
-/** The same for the file itself. */
-int pl_key_set_read(const char *path, const struct pl_access_keys *others, struct pl_key_set **out,
-                    struct pl_reason *why);
+/**
+ * The same for a text with faults, which replaces `old`. All sound lines apply, so a revocation does too. Lines that share an ID are
+ * faulty. A faulty line keeps a key of `old` if it begins with that ID and secret. PL_ECONFIG: it has zero bytes, as UTF-16 does.
+ */
+int pl_key_set_salvage(struct pl_bytes text, const struct pl_access_keys *others,
+                       const struct pl_key_set *old, struct pl_key_set **out);
+
+/** Parse the file itself. Unless `old` is NULL, a faulty one is salvaged: that returns 0, and `why` has the first fault. */
+int pl_key_set_read(const char *path, const struct pl_access_keys *others, const struct pl_key_set *old,
+                    struct pl_key_set **out, struct pl_reason *why);
 
 /** Read an open keys file into `text`, which the caller wipes and frees, also after a failure. PL_ECONFIG; PL_ENOMEM. */
 int pl_key_set_read_text(int fd, const char *path, struct pl_buf *text, struct pl_reason *why);

@@ -115,7 +115,7 @@ describe("perilune cache", () => {
     const { headers } = relay.calls("ListTables").at(-1);
     assert.equal(headers["x-amz-security-token"], "a/token==");
     assert.match(headers.authorization, /Credential=one\/\d{8}\/eu-west-1\/dynamodb\/.*x-amz-security-token/);
-    await until(() => /the origin is Perilune: with --origin-line/.test(cache.said.join("")));
+    await until(() => /the origin is Perilune.*add --origin-line/.test(cache.said.join("")));
   });
 
   it("uses one of its own keys for --origin-user", async (t) => {
@@ -192,6 +192,21 @@ describe("perilune cache", () => {
     const cache = await start(t, ["--origin", origin.endpoint, "--origin-line", origin.line], { ...KEY, AWS_ACCESS_KEY_ID: "nobody" });
     await assertUnavailable(cache, /the origin refuses the cache's access key/);
     assert.match(shell(cache, "TABLES"), /the origin refuses the cache's access key/);
+  });
+
+  it("passes reads on if the origin is Perilune and --origin-line is missing, but not if it is off", async (t) => {
+    const open = await startNode();
+    t.after(() => open.stop());
+    const TableName = "Prices", Key = { Id: { N: "1" } };
+    await call(open, "CreateTable", { TableName, BillingMode: "PAY_PER_REQUEST",
+      KeySchema: [{ AttributeName: "Id", KeyType: "HASH" }], AttributeDefinitions: [{ AttributeName: "Id", AttributeType: "N" }] });
+    const passing = await start(t, ["--origin", open.endpoint]), keeping = await start(t, ["--origin", open.endpoint, "--origin-line", "off"]);
+    const price = async (cache) => (await call(cache, "GetItem", { TableName, Key })).json.Item.Cents.N;
+    for (const N of ["1", "2", "3"]) {
+      await call(N === "1" ? passing : open, "PutItem", { TableName, Item: { ...Key, Cents: { N } } });
+      assert.deepEqual([await price(passing), await price(keeping)], [N, "1"]);
+    }
+    assert.match(passing.said.join(""), /the cache passes all reads on: .*--origin-line/);
   });
 
   it("says that a denied key is its own", async (t) => {

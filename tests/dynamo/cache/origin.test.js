@@ -163,7 +163,7 @@ describe("a cache in front of Perilune", () => {
     assert.match(await ask(copy, "COUNT Things"), /"count":0/);
   });
 
-  for (const [what, ...more] of [["server"], ["cluster", "--peer", "127.0.0.1:0"]]) {
+  for (const [what, ...more] of [["server"], ["cluster", "--peer", "127.0.0.1:0", "--bootstrap-expect", "1"]]) {
     it(`does not start with a ${what} and its copy`, async (t) => {
       const { ours, copy } = await startTwins(t, ...more);
       const flags = ["--origin", `${ours.endpoint},${copy.endpoint}`, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];

@@ -133,7 +133,7 @@ export const startNode = (...flags) => launch(BINARY, ["serve"], flags);
 export async function startCache(origin, ...flags) {
   const nodes = [origin].flat(), lines = nodes.flatMap((node) => node.line ?? []);
   const [AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY] = keyIn(flags) ?? Object.values(CREDENTIALS);
-  const words = ["cache", "--origin", nodes.map((node) => node.endpoint).join(), ...(lines.length > 0 ? ["--origin-line", lines.join()] : [])];
+  const words = ["cache", "--origin", nodes.map((node) => node.endpoint).join(), "--origin-line", lines.join() || "off"];
   const cache = await run(BINARY, [...words, ...ANY_PORTS, ...flags], CACHE_STARTED, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
   await waitUntilReady(cache);
   return cache;

@@ -98,14 +98,14 @@ for (const [what, start] of [["one node", (flags) => startNode(...flags, "--io-t
       assert.match(await client.ask('PUT Mine {"p":"a"}'), /^ERR AccessDeniedException/);
     });
 
-    it("keeps the old keys if the file is broken or gone", async () => {
-      const client = await open("app");
-      await reload(`${keysText({ added: "admin=*" })}other read=Mine ${secretOf("other")}\n`, "kept the old access keys");
-      assert.ok(log().includes(`kept the old access keys: ${folder.file}:2: expected a secret`));
+    it("applies the sound lines of a faulty file, and keeps the keys if the file is gone", async () => {
+      const revoked = await open("app");
+      await reload(`${keysText({ added: "admin=*" })}other ${secretOf("other")} reed=Mine\n`);
+      assert.ok(log().includes(`the keys file has a faulty line: ${folder.file}:2: permission 1`));
+      await assertClosed(revoked);
       await reload(undefined, "kept the old access keys");
-      assert.equal(await client.ask('GET Mine {"p":"a"}'), 'OK {"p":"a"}');
-      await open("other");
-      await assert.rejects(open("added"), /UnrecognizedClientException/);
+      for (const id of ["other", "added"]) assert.equal(await (await open(id)).ask('GET Mine {"p":"a"}'), 'OK {"p":"a"}');
+      await assert.rejects(open("app"), /UnrecognizedClientException/);
     });
 
     it("causes no error for requests that run during reloads", async () => {
@@ -201,16 +201,29 @@ describe("a start with a keys file", () => {
     assert.match(stderr, /--cluster-secret/);
   });
 
-  it("lets nobody in if the file has no key, and warns if all users can read it", async () => {
+  it("ends with 78 if all users can read or write the file", () => {
+    for (const mode of [0o644, 0o602]) {
+      chmodSync(folder.file, mode);
+      const { status, stderr } = serve("--keys-file", "keys");
+      assert.equal(status, 78);
+      assert.match(stderr, /chmod o-rw keys/);
+    }
+  });
+
+  it("lets nobody in if the file has no key, and reloads it even if all users can read it", async () => {
     writeFileSync(folder.file, "");
-    chmodSync(folder.file, 0o644);
+    chmodSync(folder.file, 0o640);
     const server = await startNode("--keys-file", folder.file);
     const line = await openLine(server.line);
     try {
       assert.match(await line.ask("TABLES"), /^ERR MissingAuthenticationTokenException/);
       const { ListTablesCommand } = await import("@aws-sdk/client-dynamodb");
       await assert.rejects(server.client.send(new ListTablesCommand({})), { name: "UnrecognizedClientException" });
-      await until(() => server.said.join("").includes("the keys file is open to all users"));
+      writeFileSync(folder.file, keysText(KEYS));
+      chmodSync(folder.file, 0o644);
+      process.kill(server.pid, "SIGHUP");
+      await until(() => /the keys file is open to all users[^]*loaded the keys file/.test(server.said.join("")));
+      await until(async () => (await line.authenticate("app", secretOf("app"))) === "OK");
     } finally {
       line.close();
       await server.stop();

@@ -252,7 +252,7 @@ async function startBehindOlderLeader(_, folder) {
   const secret = join(folder.path, "secret");
   execFileSync(BINARY, ["secret", secret]);
   const member = ["--peer", "127.0.0.1:0", "--cluster-secret", secret, "--voters", "1"];
-  const leader = await launch(process.env.PL_PREVIOUS, ["serve"], ["--name", "n1", ...member, ...folder.olderFlags]);
+  const leader = await launch(process.env.PL_PREVIOUS, ["serve"], ["--name", "n1", "--bootstrap-expect", "1", ...member, ...folder.olderFlags]);
   const node = await startNode("--name", "n2", "--join", leader.peer, ...member, ...folder.flags);
   await until(async () => (await fetch(node.endpoint, { method: "HEAD" })).ok);
   return { ...node, stop: () => node.stop().finally(() => leader.stop()) };

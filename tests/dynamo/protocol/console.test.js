@@ -128,7 +128,7 @@ describe("who may use the console", () => {
   // The server has a network of its own, which reaches nobody.
   const ALONE = ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
   const skip = spawnSync("unshare", [...ALONE, "true"]).status !== 0 && "this machine gives no network of its own";
-  const SCRIPT = `ip link set lo up; "$0" serve --in-memory --http 0.0.0.0:8000 "$@" & own=http://127.0.0.1:8000
+  const SCRIPT = `ip link set lo up; "$0" serve --in-memory --access open --http 0.0.0.0:8000 "$@" & own=http://127.0.0.1:8000
     until curl -s -o /dev/null $own; do kill -0 $! || exit; sleep 0.05; done
     curl -s -o /dev/null -w 'page %{http_code}\n' $own/console/
     curl -s -w 'route %{http_code}\n' -H "Origin: $own" -d 'EVAL "return 1"' $own/console/lines; kill $!; wait`;

@@ -32,7 +32,8 @@ describe("a cluster of three #long", function()
     cluster.says(cluster.words_of("--data", folder .. "/other", "--peer", nodes.n1.peer),
       "expects a member of its cluster at this address")
     for _, name in ipairs { "n2", "n3" } do cluster.stop(name) end
-    for _, name in ipairs { "n1", "n2", "n3" } do start(name) end
+    start("n1", { "--bootstrap-expect", "1", "--name", "n1" })
+    for _, name in ipairs { "n2", "n3" } do start(name) end
     assert.are.equal(78, cluster.wait_for_end "n1")
     cluster.says(cluster.refusal_of "n1", "n1 is still a member of another cluster")
   end)

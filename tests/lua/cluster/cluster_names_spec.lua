@@ -72,7 +72,7 @@ describe("nodes with host names #long", function()
   end)
 
   it_in_network("join by a name that has their own address, one without a route, and later the cluster's", function()
-    start(1, "--peer 127.0.0.11:7891")
+    start(1, "--peer 127.0.0.11:7891 --bootstrap-expect 1 --name n1")
     succeeds_at(1, CREATE)
     start(2, "--peer 127.0.0.12:7891 --join db.test:7891")
     wait_for_log(2, "the host is not known")
@@ -84,7 +84,7 @@ describe("nodes with host names #long", function()
 
   it_in_network("reconnect and forward writes while their names do not resolve", function()
     set_hosts("127.0.0.11 n1.test", "192.0.2.1 n1.test", "127.0.0.12 n2.test", "192.0.2.2 n2.test")
-    start(1, "--peer n1.test:7891")
+    start(1, "--peer n1.test:7891 --bootstrap-expect 1 --name n1")
     start(2, "--peer n2.test:7891 --join n1.test:7891")
     succeeds_at(2, CREATE)
     set_hosts()
@@ -96,7 +96,7 @@ describe("nodes with host names #long", function()
 
   it_in_network("find each other after swapping addresses, once the names follow", function()
     set_hosts("127.0.0.11 n1.test", "127.0.0.12 n2.test")
-    start(1, "--peer n1.test:7891")
+    start(1, "--peer n1.test:7891 --bootstrap-expect 1 --name n1")
     start(2, "--peer n2.test:7891 --join n1.test:7891")
     succeeds_at(2, CREATE)
     for n = 1, 2 do assert.are.equal(0, nodes[n]:stop()) end
@@ -109,7 +109,7 @@ describe("nodes with host names #long", function()
   end)
 
   it_in_network("exit with a status that systemd retries until their own name and address exist", function()
-    local flags = "--peer n1.test:7891"
+    local flags = "--peer n1.test:7891 --bootstrap-expect 1 --name n1"
     assert.are.equal(1, select(2, perilune(serve(1, flags))))
     set_hosts "192.0.2.1 n1.test"
     assert.are.equal(1, select(2, perilune(serve(1, flags))))

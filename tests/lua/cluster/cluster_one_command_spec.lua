@@ -310,9 +310,8 @@ describe("nodes of a platform #long", function()
     cluster.wait_for_items("n1", 2)
   end)
 
-  it("say when they create a database unasked, and when they write alone", function()
-    cluster.start("n1", {})
-    cluster.wait_for("n1", "creating a new database")
+  it("say when they write alone", function()
+    cluster.start "n1"
     cluster.stop "n1"
     cluster.start("n1", { "--join", ports.n2.peer })
     cluster.wait_for("n1", "accepting writes alone")

@@ -30,7 +30,7 @@ describe("a cluster", function()
       ["a node founds a cluster or joins one"] = { "--found", "--peer", peer, "--join", "127.0.0.1:1" },
       ["expected the address of another node"] = { "--peer", "127.0.0.1:1", "--join", "127.0.0.1:1" },
       ["it takes only `--sync always`"] = { "--peer", peer, "--sync", "never" },
-      ["cannot be a node's name"] = { "--peer", peer, "--name", "a b" },
+      ["cannot be a node's name"] = { "--peer", peer, "--name", "a b", "--bootstrap-expect", "1" },
       ["cannot read the cluster's secret"] = { "--peer", peer, "--cluster-secret", folder .. "/none" },
       ["others than its owner may use the"] = { "--peer", peer, "--cluster-secret", folder .. "/open" },
       ["other machines reach this address, so the nodes need a --cluster-secret"] = { "--peer", "192.0.2.1:7891" },

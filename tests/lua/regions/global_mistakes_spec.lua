@@ -49,13 +49,58 @@ describe("mistakes with global tables", function()
   end)
   teardown(regions.close)
 
-  it("a split table fails verify and wait, until one side rejoins", function()
-    for _, name in ipairs { "us", "eu" } do
-      must(name, "CREATE Split " .. KEY)
-      must(name, 'PUT Split {"P":"%s"}', name)
-      must(name, 'ALTER Split {"regions":["us","eu"]}')
+  local function fill_both(name)
+    for _, region in ipairs { "us", "eu" } do
+      must(region, "CREATE %s %s", name, KEY)
+      must(region, 'PUT %s {"P":"%s"}', name, region)
     end
-    for _, name in ipairs { "us", "eu" } do wait_for(name, "REGION LIST Split", "rejoin Split --discard") end
+  end
+
+  local function assert_gives_way(name, loser, winner)
+    wait_for(loser, "REGION LIST " .. name, "it has items of its own, and another region has made it global")
+    wait_for(winner, "REGION LIST " .. name, '"state":"active"')
+    says(ask(loser, 'PUT %s {"P":"late"}', name), "detached")
+    says(must(loser, 'GET %s {"P":"%s"}', name, loser), loser)
+    says(select(2, ask(loser, "PROBLEMS"))[1], "is detached, and refuses writes")
+    says(server.run("export", name, "--connect", nodes[loser].address), ('"%s"'):format(loser))
+    expect(0, "OK", loser, "rejoin", name, "--discard")
+    wait_for(loser, ('PUT %s {"P":"%s"}'):format(name, loser), "OK")
+    expect(0, winner .. " has all", loser, "wait", name)
+    says(must(loser, 'GET %s {"P":"%s"}', name, winner), winner)
+    expect(0, "the same in eu and us", winner, "verify", name)
+  end
+
+  it("the second region with items keeps them, and refuses writes until it rejoins", function()
+    fill_both "Second"
+    must("us", 'ALTER Second {"regions":["us","eu"]}')
+    wait_for("us", "REGION LIST Second", '"state":"active"')
+    must("eu", 'ALTER Second {"regions":["us","eu"]}')
+    assert_gives_way("Second", "eu", "us")
+  end)
+
+  it("regions with items that cannot reach each other stay local, and then the first by name wins", function()
+    fill_both "Apart"
+    regions.set_links("cut", "us", "eu")
+    finally(function() regions.set_links("up", "us", "eu") end)
+    for _, name in ipairs { "us", "eu" } do
+      must(name, 'ALTER Apart {"regions":["us","eu"]}')
+      wait_for(name, "REGION LIST Apart", '"state":"local","problem":"Apart is not replicated until all its regions')
+      must(name, 'PUT Apart {"P":"meanwhile"}')
+      says(select(2, ask(name, "PROBLEMS"))[1], '"kind":"global_table"')
+    end
+    regions.set_links("up", "us", "eu")
+    assert_gives_way("Apart", "us", "eu")
+  end)
+
+  it("a table that was split by force fails verify and wait, until one side rejoins", function()
+    fill_both "Split"
+    for _, step in ipairs { { "us", "active" }, { "eu", "detached" } } do
+      local name, state = table.unpack(step)
+      must(name, 'ALTER Split {"regions":["us","eu"]}')
+      wait_for(name, "REGION LIST Split", ('"state":"%s"'):format(state))
+    end
+    expect(0, "OK", "eu", "keep", "Split", "--force")
+    for _, name in ipairs { "us", "eu" } do wait_for(name, "REGION LIST Split", "made global separately") end
     local said = expect(1, "eu was not compared: Split in eu was made global separately", "us", "verify", "Split")
     says(said, "1 item, only in us")
     expect(1, "eu has not joined", "us", "wait", "Split", "--timeout", "0")

@@ -152,6 +152,7 @@ describe("linked regions #direct #threads", function()
     local function write_keys(name, secret, permissions)
       assert(io.open(("%s/%s.keys"):format(folder, name), "w"))
         :write(("sync %s %s\n"):format(secret:rep(40), permissions)):close()
+      server.execute(("chmod 600 %s/%s.keys"):format(folder, name))
       if nodes[name] then server.execute("kill -HUP " .. nodes[name].pid) end
     end
     local function start(name, certificate)

@@ -22,7 +22,8 @@ local NOT_RUN = {
   ["perilune backup --data n1 --data n3 --data n6 rescued"] = "ring_bank_backup_spec runs it on a stopped ring",
   ['aws dynamodb export-table-to-point-in-time --table-arn "$ARN" --s3-bucket "$BUCKET" --s3-prefix users'] =
     "it needs an account at AWS",
-  ["podman run -p 127.0.0.1:8000:8000 -v perilune:/var/lib/perilune perilune"] = "it needs a container engine",
+  ["podman run -p 127.0.0.1:8000:8000 -e PERILUNE_ACCESS=open -v perilune:/var/lib/perilune perilune"] =
+    "it needs a container engine",
   ["services:"] = "it needs Compose and a container engine",
   ["ASAN_OPTIONS=detect_leaks=0 gdb build/sanitize/tests/unit/model/key_test"] = "a debugger waits for a person",
 }

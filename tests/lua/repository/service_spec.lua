@@ -33,7 +33,8 @@ describe("a service", function()
 
   it_as_root("accepts a secret of root that only its group can read", function()
     local serve = AS_SERVICE ..
-      "serve --data home/data --listen 127.0.0.1:0 --http off --peer 127.0.0.1:0 --cluster-secret secret"
+      "serve --data home/data --listen 127.0.0.1:0 --http off --peer 127.0.0.1:0 --cluster-secret secret " ..
+      "--bootstrap-expect 1"
     at:run "perilune secret secret && chown 0:2000 secret && chmod 640 secret"
     assert.are.equal(0, assert(server.start_by(("cd %s; echo $$; exec %s 2>>log"):format(at.folder, serve))):stop())
     for _, change in ipairs { "chmod 660", "chmod 644", "chmod 640 secret; chown 1" } do

@@ -52,6 +52,40 @@ describe("a server with a wrong clock", function()
     end)
   end
 
+  it("gives scripts the later time during a step", function()
+    local function ahead_s(code)
+      return tonumber(db:must('EVAL "return %s"', code):match "%d+") - os.time()
+    end
+    for step_s, expected_s in pairs { [YEAR_S] = YEAR_S, [-YEAR_S] = 0 } do
+      set_clock(step_s)
+      db:wait_for("STATS", "the clock has stepped by " .. (step_s > 0 and "%+" or "%-"))
+      for _, code in ipairs { "perilune.now()", "os.time()" } do assert.is_near(expected_s, ahead_s(code), 600) end
+    end
+    assert.are.equal(1, #db:rows "Things")
+  end)
+
+  it("lets a session from after a step forward last, and waits by the same time", function()
+    server.execute("mkdir " .. folder .. "/lua")
+    assert(io.open(folder .. "/lua/login.lua", "w")):write [[return { procedures = {
+      login = function(db)
+        db:put("Things", { Id = 2, Until = math.floor(perilune.now()) + 3600 })
+        return perilune.now()
+      end,
+      sleep = function(db, args)
+        if perilune.now() < args.time then db:wait(args.time) end
+        return "awake"
+      end } }]]:close()
+    db:stop()
+    db = recovery.serve(folder, "data", "--ttl-sweep-ms 20 --clock-settle-s 3600 --scripts " .. folder .. "/lua")
+    set_clock(YEAR_S)
+    db:wait_for("STATS", "the clock has stepped by")
+    assert.matches("awake", db:must('CALL sleep {"time":%.3f} WAIT 30000', tonumber(db:must "CALL login {}") + 1))
+    db:must "NODE CONFIRM CLOCK"
+    db:wait_for('GET Things {"Id":1}', "^OK$")
+    wait_for_expiry()
+    assert.are.equal(1, #db:rows "Things")
+  end)
+
   for _, step_s in ipairs { 8, 12 } do
     it(("refuses a restore that would lack the writes after a step back of %d s"):format(step_s), function()
       db:stop()

@@ -33,6 +33,7 @@ local function write(path, text) assert(io.open(path, "w")):write(text):close() 
 local function start(...)
   scripts = scratch.scripts { ["things.lua"] = MODULE }
   write(folder .. "/keys", KEYS)
+  server.execute("chmod 600 " .. folder .. "/keys")
   nodes.one = assert(server.start(folder .. "/one.log", "--data", folder .. "/one", "--scripts", scripts, "--keys-file",
     folder .. "/keys", "--admin", "127.0.0.1:0", "--io-threads", "3", "--script-time-ms", "60000", "--trigger-time-ms",
     "60000", ...))

@@ -182,6 +182,7 @@ describe("a live read #direct", function()
   for _, kind in ipairs { "server", "cache" } do
     it("needs exactly the permission to call, also while it waits at a " .. kind, function()
       local folder = scratch.scripts { keys = "viewer pw call=topic\nreader pw read=* write=* call=echo\n" }
+      server.execute("chmod 600 " .. folder .. "/keys")
       local keys = { "--keys-file", folder .. "/keys", "--access-keys", "root:pw" }
       local node = assert(server.start(folder .. "/log", "--data", folder .. "/data",
         "--scripts", scratch.scripts(FILES), table.unpack(keys)))

@@ -87,18 +87,36 @@ describe("perilune serve", function()
       assert.is_truthy(running.lines[3]:find("^  tables "))
     end)
 
-    it("warns when other machines could reach it and it asks for no key", function()
+    it("is open to other machines without keys only with --access open", function()
       -- It has a network of its own, which reaches nobody.
       local alone = "unshare --map-root-user --net"
       if select(2, server.execute(alone .. " true")) ~= 0 then pending("this machine gives no network of its own") end
-      for keys, warns in pairs { [""] = true, ["--access-keys ida:secret"] = false } do
-        local line = "%s sh -c 'echo $$; exec \"$0\" serve --listen 0.0.0.0:0 --http off --data %s %s' %s 2>>%s"
-        local running = server.start_by(line:format(alone, data, keys, server.quote(server.program), log))
-        assert(running, read(log))
-        assert.are.equal(0, running:stop())
-        local said = table.concat(running.lines, "\n") .. "\n" .. running.rest
-        assert.are.equal(warns, said:find("WARNING: anybody on the network may read and write", 1, true) ~= nil, said)
+      for _, command in ipairs { "serve --data " .. data, "cache --origin http://127.0.0.1:1" } do
+        local line = ("%s env -i %s %s --listen 0.0.0.0:0 --http off"):format(alone, server.program, command)
+        local said, code = server.execute("timeout 60 " .. line)
+        assert.are.equal(78, code, said)
+        assert.matches("other machines reach %-%-listen without an access key.*%-%-access open", said)
+        assert.are.equal(0, select(2, server.execute(line .. " --print-config")))
       end
+      for _, flags in ipairs { "--access open", "--access-keys ida:secret" } do
+        local line = "%s sh -c 'echo $$; exec \"$0\" serve --listen 0.0.0.0:0 --http off --data %s %s' %s 2>>%s"
+        local running = server.start_by(line:format(alone, data, flags, server.quote(server.program), log))
+        assert.are.equal(0, assert(running, read(log)):stop())
+      end
+    end)
+
+    it("refuses an empty flag or variable for keys, TLS or the secret, but not an empty line in the file", function()
+      for _, name in ipairs { "access-keys", "keys-file", "tls-cert", "tls-key", "cluster-secret", "region-ca" } do
+        local variable = "PERILUNE_" .. name:upper():gsub("-", "_")
+        for _, line in ipairs { variable .. "= timeout 60 %s", "timeout 60 %s --" .. name .. " ''" } do
+          local said, code =
+            server.execute(line:format(server.program .. " serve --listen 127.0.0.1:0 --data " .. data))
+          assert.are.equal(78, code, said)
+          assert.is_truthy(said:find(name .. " is empty", 1, true), said)
+        end
+      end
+      local running = start("--data", data, "--config", write(folder .. "/conf", "access-keys =\n"))
+      assert.are.equal(0, select(2, running:shell("-c", "TABLES")))
     end)
 
     it("takes modules as any editor saves them", function()

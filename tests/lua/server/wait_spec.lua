@@ -344,6 +344,7 @@ describe("a server with waiting calls #direct", function()
 
   it("ends those that new access keys do not allow", function()
     local keys = scratch.scripts { keys = "root long-enough-secret admin=*\napp long-enough-secret call=*\n" }
+    server.execute("chmod 600 " .. keys .. "/keys")
     open "server"
     local folder = deployment.folder
     local guarded = assert(server.start(folder .. "/log2", "--data", folder .. "/data2",

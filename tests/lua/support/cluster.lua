@@ -7,7 +7,7 @@ local server = require "server"
 local settled = require "settled"
 
 local cluster = {}
-local folder, nodes, launch, is_this_build
+local folder, nodes, launch
 
 cluster.ALL_VOTE = "3 nodes: a write is on two disks when it is acknowledged, and any one node may fail."
 
@@ -17,7 +17,6 @@ cluster.ALL_VOTE = "3 nodes: a write is on two disks when it is acknowledged, an
 ---@param launcher? fun(name: string, line: string): string what becomes a node's server, given its command line
 function cluster.open(launcher)
   launch = launcher or function(_, line) return "exec " .. line end
-  is_this_build = launcher == nil
   folder, nodes = server.new_folder(), {}
   return folder, nodes
 end
@@ -52,10 +51,9 @@ cluster.free_address = free_address
 --- Start a node, or start it again where it was. `words` are for its first start.
 function cluster.start(name, words)
   local old = nodes[name]
-  -- Spares a founder the seconds in which it listens for a former cluster.
-  if is_this_build and not words and not next(nodes) then words = { "--bootstrap-expect", "1", "--name", name } end
   local line = { server.program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data",
     folder .. "/" .. name, "--peer", old and old.peer or free_address(), table.unpack(words or {}) }
+  if not old then server.allow_creation(line) end
   for i, word in ipairs(line) do line[i] = server.quote(word) end
   local command = ("echo $$; %s 2>>%s/%s.log"):format(launch(name, table.concat(line, " ")), folder, name)
   local node = server.start_by(command) or error(name .. " does not start:\n" .. cluster.logs())

@@ -97,11 +97,25 @@ function server.start_by(line)
   return self
 end
 
+--- Let a node create its cluster, if it has an empty directory and no other way to get one.
+---@param words string[] its command line, which gets the flags
+---@return string[] words
+function server.allow_creation(words)
+  local value = {}
+  for i, word in ipairs(words) do value[word] = words[i + 1] or "" end
+  local data, peer = value["--data"], value["--peer"] or "off"
+  if not data or not peer:find ":" or value["--join"] or value["--bootstrap-expect"] or
+    lfs.attributes(data .. "/format") then return words end
+  local flags = { "--bootstrap-expect", "1", "--name", value["--name"] or data:match "[^/]*$" }
+  return table.move(flags, 1, #flags, #words + 1, words)
+end
+
 ---@param prefix string what the shell runs the server with
 ---@param log_path string
 ---@param ... string
 local function start(prefix, log_path, ...)
-  local words = command_line { program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ... }
+  local words = command_line(
+    server.allow_creation { program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ... })
   local self, code =
     server.start_by(("%s sh -c 'echo $$; exec \"$@\"' sh %s 2>>%s"):format(prefix, words, server.quote(log_path)))
   if not self then return nil, code end

@@ -65,7 +65,7 @@ function stage:serve(wall_ms, ...)
   if self.peer or server.execute("cat " .. self.folder .. "/data/format"):find "\ncluster " then
     table.move({ "--peer", self.peer or "127.0.0.1:0" }, 1, 2, #words + 1, words)
   end
-  for i, word in ipairs(words) do
+  for i, word in ipairs(server.allow_creation(words)) do
     words[i] = server.quote((tostring(word):gsub("NOWHERE", function() return cluster.free_address() end)))
   end
   self.running = assert(server.start_by(("sh -c 'echo $$; exec \"$@\"' sh %s 2>>%s"):format(

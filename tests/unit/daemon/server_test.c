@@ -50,8 +50,8 @@ static bool read_start(int fd, char *text, size_t size)
     return started;
 }
 
-/* Start a server and stop it again: its start lines, and its log. */
-static void run_server(char **args, int arg_count, char lines[4096], char log[4096])
+/* Start a server and stop it again: its start lines, its log and its exit code. */
+static int run_server(char **args, int arg_count, char lines[4096], char log[4096])
 {
     struct start start = { 0 };
     char *no_environment[] = { NULL };
@@ -75,50 +75,51 @@ static void run_server(char **args, int arg_count, char lines[4096], char log[40
     len = fread(log, 1, 4095, logged);
     log[len] = '\0';
     fclose(logged);
-    CHECK_MSG(start.exit_code == PL_EXIT_OK, "%s", log);
+    return start.exit_code;
 }
 
-static void a_server_that_anybody_may_reach_and_use_says_so(void)
+static void a_server_is_open_to_the_network_only_on_purpose(void)
 {
     static const struct {
-        const char *reached, *http, *keys, *line_access, *told;
+        const char *reached, *keys, *access, *line_access, *refused;
     } cases[] = {
-        { "", "localhost:0", "", "keys", NULL },
-        { "127.0.0.1 localhost", "localhost:0", "", "keys", "--listen and --http" },
-        { "127.0.0.1 localhost", "localhost:0", "a:b", "keys", NULL },
-        { "127.0.0.1 localhost", "localhost:0", "a:b", "open", "--listen" },
-        { "127.0.0.1", "off", "", "keys", "--listen" },
-        { "localhost", "localhost:0", "", "keys", "--http" },
+        { "", "", "keys", "keys", NULL },
+        { "127.0.0.1", "", "keys", "keys", "--listen" },
+        { "localhost", "", "keys", "keys", "--http" },
+        { "127.0.0.1", "", "keys", "open", NULL },
+        { "127.0.0.1 localhost", "", "keys", "open", "--http" },
+        { "127.0.0.1 localhost", "", "open", "keys", NULL },
+        { "127.0.0.1 localhost", "a:b", "keys", "keys", NULL },
+        { "127.0.0.1 localhost", "a:b", "keys", "open", NULL },
     };
-    char data[PATH_MAX];
 
-    snprintf(data, sizeof data, "%s", scratch_fresh("data"));
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        char lines[4096] = "", log[4096], expected[256];
+        char lines[4096] = "", log[4096], expected[256], data[PATH_MAX];
         char *args[] = { "--data",        data,
                          "--listen",      "127.0.0.1:0",
-                         "--http",        (char *)cases[i].http,
+                         "--http",        "localhost:0",
                          "--access-keys", (char *)cases[i].keys,
+                         "--access",      (char *)cases[i].access,
                          "--line-access", (char *)cases[i].line_access };
+        int exit_code;
 
+        snprintf(data, sizeof data, "%s", scratch_fresh("data"));
         reached_hosts = cases[i].reached;
-        run_server(args, sizeof args / sizeof args[0], lines, log);
-        if (cases[i].told == NULL) {
-            CHECK_MSG(strstr(lines, "WARNING") == NULL && strstr(log, "anybody") == NULL, "%zu: %s%s", i,
-                      lines, log);
+        exit_code = run_server(args, sizeof args / sizeof args[0], lines, log);
+        if (cases[i].refused == NULL) {
+            CHECK_MSG(exit_code == PL_EXIT_OK && strstr(lines, "WARNING") == NULL, "%zu: %s%s", i, lines,
+                      log);
             continue;
         }
-        snprintf(expected, sizeof expected, "everything through %s: no access key is asked for ***\n",
-                 cases[i].told);
-        CHECK_MSG(strstr(lines, expected) != NULL, "%zu: %s", i, lines);
-        snprintf(expected, sizeof expected,
-                 "warn  anybody may read and write everything: other machines reach %s, and", cases[i].told);
-        CHECK_MSG(strstr(log, expected) != NULL, "%zu: %s", i, log);
+        snprintf(expected, sizeof expected, "other machines reach %s without an access key",
+                 cases[i].refused);
+        CHECK_MSG(exit_code == PL_EXIT_CONFIG && strstr(log, expected) != NULL, "%zu: %s", i, log);
+        CHECK(access(data, F_OK) != 0);
     }
 }
 
 int main(void)
 {
-    RUN(a_server_that_anybody_may_reach_and_use_says_so);
+    RUN(a_server_is_open_to_the_network_only_on_purpose);
     return test_summary();
 }

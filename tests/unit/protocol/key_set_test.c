@@ -142,6 +142,49 @@ static void an_operation_without_a_rule_is_denied_even_to_an_administrator(void)
     pl_key_set_unref(set);
 }
 
+static void a_faulty_line_keeps_only_the_key_that_it_begins_with(void)
+{
+    static const struct {
+        const char *text, *secret; /* of the key `app` afterwards; NULL: it is revoked */
+        uint32_t grant_count;
+    } cases[] = {
+        { "", NULL },
+        { "app old read=Ccc", "old", 1 },
+        { "app old raed=Ccc", "old", 2 },
+        { "app old read=Ccc wirte=Ddd", "old", 2 },
+        { "app old", "old", 2 },
+        { "app new raed=Ccc", NULL },
+        { "app read=Ccc", NULL },
+        { "/app old read=Ccc", NULL },
+        { "#app old read=Ccc", NULL },
+        { "app old raed=Ccc\napp new read=Ccc", "new", 1 },
+        { "app new read=Ccc\r\napp old admin=*", "old", 2 },
+        { "app new read=Ccc\rapp newer read=Ccc", NULL },
+        { "app new read=Ccc # caf\xE9", "new", 1 },
+    };
+    struct pl_key_set *old = parse("gone g admin=*\napp old read=Aaa write=Bbb"), *set = NULL;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct pl_access_key *key;
+        char text[200];
+
+        snprintf(text, sizeof text, "\xEF\xBB\xBF%s\nroot x admin=*\ntypo t raed=*\n%s", "added a call=*",
+                 cases[i].text);
+        CHECK(pl_key_set_salvage(pl_str(text), &others, old, &set) == 0);
+        CHECK(find(set, "added") != NULL && find(set, "gone") == NULL && find(set, "typo") == NULL);
+        CHECK(pl_bytes_equal(find(set, "root")->secret, root.secret));
+        key = find(set, "app");
+        CHECK_MSG(cases[i].secret == NULL
+                      ? key == NULL
+                      : key != NULL && pl_bytes_equal(key->secret, pl_str(cases[i].secret)) &&
+                            key->grant_count == cases[i].grant_count,
+                  "%s", cases[i].text);
+        pl_key_set_unref(set);
+    }
+    CHECK(pl_key_set_salvage(pl_bytes("a\0p\0p\0", 6), &others, old, &set) == PL_ECONFIG);
+    pl_key_set_unref(old);
+}
+
 static void without_memory_there_is_no_set(void)
 {
     for (long n = 0; allocation_failing(n, false); n++) {
@@ -160,6 +203,7 @@ int main(void)
     RUN(each_key_is_found_among_any_number);
     RUN(patterns_match_as_those_of_the_shell);
     RUN(an_operation_without_a_rule_is_denied_even_to_an_administrator);
+    RUN(a_faulty_line_keeps_only_the_key_that_it_begins_with);
     RUN(without_memory_there_is_no_set);
     return test_summary();
 }

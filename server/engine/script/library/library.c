@@ -42,19 +42,20 @@ static struct pl_bytes slice_at(lua_State *L, struct pl_bytes data, size_t at)
 
 /* ---- time, randomness and ids ------------------------------------------------------------------------ */
 
-static int64_t wall_ms(lua_State *L)
+static struct pl_clock clock_of(lua_State *L)
 {
     const struct pl_sandbox *sandbox = pl_sandbox_of(L);
     const struct pl_clock *clock = sandbox != NULL ? pl_sandbox_clock(sandbox) : pl_program_running_clock(L);
-    struct pl_clock system = pl_clock_system();
 
-    return pl_clock_wall_ms(clock != NULL ? clock : &system);
+    return clock != NULL ? *clock : pl_clock_system();
 }
 
 static int now(lua_State *L)
 {
+    struct pl_clock clock = clock_of(L);
+
     pl_sandbox_note_draw(L, PL_DRAW_CLOCK);
-    lua_pushnumber(L, (lua_Number)wall_ms(L) / 1000);
+    lua_pushnumber(L, (lua_Number)pl_clock_latest_wall_ms(&clock) / 1000);
     return 1;
 }
 
@@ -85,8 +86,9 @@ static int random_bytes(lua_State *L)
  */
 static uint64_t id_time(lua_State *L)
 {
+    struct pl_clock clock = clock_of(L);
     uint64_t machine_ns = pl_clock_system_wall_ns();
-    uint64_t now_ms = (uint64_t)wall_ms(L);
+    uint64_t now_ms = (uint64_t)pl_clock_wall_ms(&clock); /* ids keep their order if a step is undone */
     uint64_t fraction_ns = machine_ns / PL_MS_NS == now_ms ? machine_ns % PL_MS_NS : 0;
 
     return now_ms << ID_FRACTION_BITS | (fraction_ns << ID_FRACTION_BITS) / PL_MS_NS;

@@ -97,7 +97,7 @@ static int raw_set(lua_State *L)
 static int64_t wall_seconds(lua_State *L)
 {
     pl_sandbox_note_draw(L, PL_DRAW_SECOND);
-    return pl_clock_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))) / 1000;
+    return pl_clock_latest_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))) / 1000;
 }
 
 static int os_time(lua_State *L)

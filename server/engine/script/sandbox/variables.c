@@ -200,7 +200,7 @@ static const struct file *find_draw(struct pl_variables *v, unsigned draws)
 
 static int64_t present_second(const struct pl_variables *v)
 {
-    return pl_clock_wall_ms(pl_sandbox_clock(v->sandbox)) / 1000;
+    return pl_clock_latest_wall_ms(pl_sandbox_clock(v->sandbox)) / 1000;
 }
 
 /* ---- unloading -------------------------------------------------------------------------------------- */
