@@ -87,7 +87,7 @@ static void print_missing_modules(const struct pl_banner *banner, FILE *out)
 /* Only `perilune local` starts with such a port. */
 static void warn_of_exposed_port(const struct pl_banner *banner, FILE *out)
 {
-    const char *port = banner->exposed_port;
+    const char *port = pl_frontend_find_exposed_port(banner->front);
 
     if (port == NULL)
         return;
@@ -109,24 +109,29 @@ static void print_as_local(const struct pl_banner *banner, FILE *out)
             "Initializing DynamoDB Local with the following configuration:\n"
             "Port:\t%u\nInMemory:\t%s\nDbPath:\t%s\nSharedDb:\t%s\nshouldDelayTransientStatuses:\t%"
             "s\nCorsParams:\t%s\n\n",
-            banner->http->port, config->server.in_memory ? "true" : "false",
+            banner->front->http_listener.address.port, config->server.in_memory ? "true" : "false",
             config->server.in_memory ? "null" : config->engine.path,
             config->local.separates_pairs ? "false" : "true",
             config->http.table_delay_ms > 0 ? "true" : "false",
             config->http.origins != NULL ? config->http.origins : "null");
 }
 
+static bool has_tls(const struct pl_banner *banner)
+{
+    return banner->front->tls->keys != NULL;
+}
+
 static void print_line_port(const struct pl_banner *banner, FILE *out)
 {
     char address[PL_ADDRESS_TEXT_MAX];
 
-    pl_address_format(banner->line, address);
+    pl_address_format(&banner->front->listener.address, address);
     fprintf(out, "  line protocol  %-19s try: perilune shell", address);
-    if (banner->line->port != 7890)
+    if (banner->front->listener.address.port != 7890)
         fprintf(out, " --connect %s", address);
-    if (banner->has_tls)
+    if (has_tls(banner))
         fputs(" --tls", out);
-    if (banner->has_keys && banner->config->clients.line_access == PL_LINE_ACCESS_KEYS)
+    if (pl_frontend_has_keys(banner->front) && banner->config->clients.line_access == PL_LINE_ACCESS_KEYS)
         fputs(" --user ID", out);
     fputc('\n', out);
 }
@@ -134,16 +139,16 @@ static void print_line_port(const struct pl_banner *banner, FILE *out)
 /* A browser cannot use the address that stands for all of them, so loopback is shown in its place. */
 static void print_console(const struct pl_banner *banner, FILE *out)
 {
-    const char *host = banner->http->host;
+    const char *host = banner->front->http_listener.address.host;
     char address[PL_ADDRESS_TEXT_MAX];
 
-    pl_address_format(banner->http, address);
+    pl_address_format(&banner->front->http_listener.address, address);
     if (strcmp(host, PL_ADDRESS_LOOPBACKS) == 0 || strcmp(host, "0.0.0.0") == 0)
-        snprintf(address, sizeof address, "127.0.0.1:%u", banner->http->port);
+        snprintf(address, sizeof address, "127.0.0.1:%u", banner->front->http_listener.address.port);
     else if (strcmp(host, "::") == 0)
-        snprintf(address, sizeof address, "[::1]:%u", banner->http->port);
-    if (banner->has_console)
-        fprintf(out, "  console        %s://%s/console/\n", banner->has_tls ? "https" : "http", address);
+        snprintf(address, sizeof address, "[::1]:%u", banner->front->http_listener.address.port);
+    if (banner->front->http.has_console)
+        fprintf(out, "  console        %s://%s/console/\n", has_tls(banner) ? "https" : "http", address);
     else if (banner->config->http.console == PL_CONSOLE_AUTO && pl_console_is_built())
         fputs("  console        off, because other machines can connect without a key: see --console\n", out);
 }
@@ -159,17 +164,17 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
             pl_node_partition_count(banner->node),
             banner->config->server.in_memory ? "in memory" : banner->config->engine.path,
             (unsigned long long)banner->ready_ms);
-    if (banner->line != NULL)
+    if (banner->front->listening)
         print_line_port(banner, out);
-    if (banner->http != NULL) {
-        pl_address_format(banner->http, address);
-        if (strcmp(banner->http->host, PL_ADDRESS_LOOPBACKS) == 0)
-            snprintf(address, sizeof address, "127.0.0.1:%u", banner->http->port);
-        fprintf(out, "  DynamoDB API   %s://%s\n", banner->has_tls ? "https" : "http", address);
+    if (banner->front->http_listening) {
+        pl_address_format(&banner->front->http_listener.address, address);
+        if (strcmp(banner->front->http_listener.address.host, PL_ADDRESS_LOOPBACKS) == 0)
+            snprintf(address, sizeof address, "127.0.0.1:%u", banner->front->http_listener.address.port);
+        fprintf(out, "  DynamoDB API   %s://%s\n", has_tls(banner) ? "https" : "http", address);
     }
-    if (banner->dax != NULL) {
-        pl_address_format(banner->dax, address);
-        fprintf(out, "  DAX            %s://%s\n", banner->has_tls ? "daxs" : "dax", address);
+    if (banner->front->dax_listening) {
+        pl_address_format(&banner->front->dax_listener.address, address);
+        fprintf(out, "  DAX            %s://%s\n", has_tls(banner) ? "daxs" : "dax", address);
     }
     if (banner->admin != NULL) {
         pl_address_format(banner->admin, address);
@@ -180,7 +185,7 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
     warn_of_exposed_port(banner, out);
     print_tables(banner, out);
     print_missing_modules(banner, out);
-    if (banner->http != NULL) /* last, because scripts count the lines before `tables` */
+    if (banner->front->http_listening) /* last, because scripts count the lines before `tables` */
         print_console(banner, out);
     fflush(out);
 }

@@ -729,7 +729,6 @@ static void close_handles(struct server *server)
     PL_ASSERT(uv_loop_close(&server->uv) == 0);
 }
 
-/* Returns the exit code. */
 static void print_start(struct server *server, uint64_t start_ns, FILE *out)
 {
     struct pl_banner banner = {
@@ -738,20 +737,15 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         .node = server->node,
         .attachment = server->attachment,
         .cluster = server->cluster,
-        .line = server->front.listening ? &server->front.listener.address : NULL,
-        .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
-        .dax = server->front.dax_listening ? &server->front.dax_listener.address : NULL,
+        .front = &server->front,
         .admin = server->admin != NULL ? &server->config->server.admin : NULL,
-        .exposed_port = pl_frontend_find_exposed_port(&server->front),
-        .has_console = server->front.http.has_console,
-        .has_keys = pl_frontend_has_keys(&server->front),
-        .has_tls = server->front.tls->keys != NULL,
         .ready_ms = (uv_hrtime() - start_ns) / 1000000,
     };
 
     pl_banner_print(&banner, out);
 }
 
+/* Returns the exit code. */
 static int serve(struct server *server, FILE *out)
 {
     uint64_t start_ns = uv_hrtime();
