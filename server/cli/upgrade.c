@@ -46,10 +46,10 @@ static int read_arguments(struct pl_database_options *options, int count, char *
 /* The request is forwarded, so the node that does not know it may be another one. */
 static int upgrade(struct pl_database *db, struct pl_reason *why)
 {
-    struct pl_reply_line reply;
+    struct pl_reply_line reply = { 0 };
     int rc = pl_database_ask(db, &reply, why, "UPGRADE");
 
-    if (rc == PL_ESYNTAX)
+    if (rc != 0 && pl_reply_line_has_code(&reply, PL_EUNKNOWN))
         return pl_reason_set(why, rc,
                              "a node runs an older release: install this one on all nodes, and restart them. "
                              "perilune node list shows their releases");

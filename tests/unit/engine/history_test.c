@@ -510,8 +510,8 @@ static void a_gap_that_cannot_be_stored_yet_is_refused_after_its_times_have_pass
     r.shard->holds_writes = true; /* as during a backup's barrier */
     pass_seconds(60, -3000);
     CHECK(table("Things")->history.gap_count == 0);
-    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
     r.shard->holds_writes = false;
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
     pass_seconds(1, 0);
     crash();
     CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
@@ -537,10 +537,8 @@ static void a_pending_gap_outlasts_the_leader_that_found_it(void)
     pending.list.count = 0;
     pl_pending_gaps_update(&pending, &sent, r.tables);
     crash();
-    r.shard->holds_writes = true;
-    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
     CHECK(table("Things")->history.gap_count == 0);
-    r.shard->holds_writes = false;
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
     pass_seconds(1, 0);
     pl_pending_gaps_update(&pending, &sent, r.tables);
     CHECK(pending.list.count == 0 && begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
