@@ -163,7 +163,7 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
     if (!pl_roster_is_ring(&roster))
         pl_roster_set_standing(&roster, &(struct pl_node_standing){ .members = *members });
     for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
-        if (pl_roster_holds_replica(&roster, node) && !has_link(links, count, node->node))
+        if (pl_roster_is_member(&roster, node) && !has_link(links, count, node->node))
             return pl_reason_set(why, PL_EINVALID,
                                  "the feature %s cannot be enabled while node %s is missing: "
                                  "start, replace or remove that node first",

@@ -49,7 +49,6 @@ static int check_permission(const struct pl_shard *shard, struct pl_reason *why)
     const struct pl_engine_settings *settings = &shard->options.settings;
     bool is_decided =
         settings->runs == PL_RUNS_ON || (check->peer_has_runs != NULL && check->peer_has_runs(check->state));
-    struct pl_members members;
 
     if (!is_decided && !pl_id_has_mark(shard->member ? facts->cluster : facts->id, PL_ID_MARK_RUNS))
         return pl_reason_set(why, PL_ECONFIG,
@@ -57,10 +56,7 @@ static int check_permission(const struct pl_shard *shard, struct pl_reason *why)
     if (!is_decided && settings->runs == PL_RUNS_KEEP && settings->runs_after_bytes == 0)
         return pl_reason_set(why, PL_ECONFIG,
                              "start with --runs on to move its items from LMDB into sorted runs");
-    if (!shard->member || check->run == NULL)
-        return 0;
-    members = pl_shard_members(shard);
-    return check->run(check->state, &members, PL_FEATURE_RUNS, why);
+    return 0;
 }
 
 /* While the disk is low, the tree's free pages are room that pieces could not use. */
