@@ -68,6 +68,8 @@ describe("an attached module", function()
     assert(db:alter_table("Orders", { stream = "keys_only" }))
     assert.are.equal(1, db:stats("Orders").triggers.t.lag_records)
     assert(db:define { table = "Orders", attach = true })
+    refused("unhandled records", db:alter_table("Orders", { stream = false }))
+    assert(db:define { table = "Orders", attach = true, triggers = { t = "drop" } })
     assert(db:alter_table("Orders", { stream = false }))
   end)
 

@@ -134,7 +134,7 @@ for _, kind in ipairs(deployments.KINDS) do
       create("Late", 5, "")
       stop_at("Late", 0, [[indexes = { ByN = { partition_key = "N:N" } }, stream = "keys_only",
         triggers = { t = { on = { "insert" }, retries = 0, run = function(_, db)
-          db:put("Seen", { Id = "late", Count = db:count("Late/ByN", { N = 10 }) or -1 })
+          db:put("Seen", { Id = "late", Count = db:count("Late/ByN", { N = 10 }, { unvalidated = true }) })
         end } },]])
       assert(db:put("Late", { P = "b", K = 1, N = 0 }))
       assert(db:create_table { table = "Other", partition_key = "Id:S" })
