@@ -155,6 +155,18 @@ static int look_up(const struct check *c, bool *out)
     return *out ? 0 : rc;
 }
 
+/* Another leader may have replayed or purged it since it was read. */
+static int check_still_there(const struct check *c)
+{
+    uint8_t key[PL_DEAD_LETTER_KEY_BYTES];
+    struct pl_bytes unused;
+    int rc = pl_snapshot_get(
+        c->context->snapshot,
+        pl_dead_letter_key(key, c->fresh.partition, c->fresh.trigger_id, c->fresh.sequence), &unused);
+
+    return rc == PL_ENOTFOUND ? PL_EINUSE : rc;
+}
+
 int pl_letter_is_overtaken(struct pl_letter_search *search, struct pl_trigger_context *context,
                            const struct pl_trigger_source *source, const struct pl_dead_letter *letter,
                            bool *out)
@@ -166,6 +178,8 @@ int pl_letter_is_overtaken(struct pl_letter_search *search, struct pl_trigger_co
         rc = pl_snapshot_renew(context->snapshot);
     if (rc == 0)
         rc = letter->is_tracked ? look_up(&c, out) : search_stream(&c, out);
+    if (rc == 0 && *out)
+        rc = check_still_there(&c);
     pl_snapshot_reset(context->snapshot);
     return rc;
 }

@@ -21,7 +21,7 @@ struct pl_letter_search {
 
 void pl_letter_search_deinit(struct pl_letter_search *search);
 
-/** The letter must not be a view into the context's snapshot. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
+/** The letter must not be a view into the context's snapshot. PL_EINUSE: it is gone. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_letter_is_overtaken(struct pl_letter_search *search, struct pl_trigger_context *context,
                            const struct pl_trigger_source *source, const struct pl_dead_letter *letter,
                            bool *out);
