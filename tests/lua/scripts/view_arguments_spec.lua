@@ -10,7 +10,8 @@ local TRIGGER = [[
       db:put("Out", { Id = "result", Value = (function() %s end)() })
     end } } }]]
 local ITEM = { Id = "a", Keys = { { Id = "a" }, { Id = "b" } }, Options = { project = { "Id" } },
-  Actions = { { get = "Events", key = { Id = "a" } } }, Update = { add = { N = 1 } }, One = { limit = 1 } }
+  Actions = { { get = "Events", key = { Id = "a" } } }, Update = { add = { N = 1 } },
+  One = { limit = 1, unvalidated = true } }
 
 describe("a view as an argument", function()
   local db
@@ -33,15 +34,16 @@ describe("a view as an argument", function()
     "return db:batch_get { Events = r.new.Keys }.Events[1]",
     'return db:query("Events", r.keys)()',
     'return db:query_page("Events", r.keys).items[db:count("Events", r.keys)]',
-    'return db:scan("Events", { after = r.keys })() == nil and r.new',
-    'return db:get("Events", r.keys, r.new.Options) and db:scan("Events", r.new.Options)().Id and r.new',
+    'return db:scan("Events", { after = r.keys, unvalidated = true })() == nil and r.new',
+    'return db:get("Events", r.keys, r.new.Options) and db:scan("Events", r.new.One)().Id and r.new',
     'return db:count("Events", nil, r.new.One) == 1 and db:transact(r.new.Actions)[1]',
     "return db:transact { r.new.Actions[1] }[1]",
     'db:update("Out", r.keys, r.new.Update) return db:get("Out", r.keys).N == 1 and r.new',
     'db:update("Out", r.keys, { add = r.new.Update.add }) return db:get("Out", r.keys).N == 1 and r.new',
     'db:transact { { update = "Out", key = r.keys, expression = r.new.Update } }'
       .. ' return db:get("Out", r.keys) and r.new',
-    'return db:scan("Events", { filter = "Id = :Id", values = r.keys, project = r.new.Options.project })() and r.new',
+    'return db:scan("Events", { filter = "Id = :Id", values = r.keys, project = r.new.Options.project,'
+      .. " unvalidated = true })() and r.new",
   } do
     it("works in: " .. body, function() assert.are.same(ITEM, run(body)) end)
   end
