@@ -243,7 +243,8 @@ describe("a table", function()
       assert.is_table(got.triggers.welcome)
       assert(db:put("Things", { P = "p", G = "g", H = "h" }))
       scratch.write_scripts(scripts, { ["things.lua"] = [[
-        return { table = "Things", partition_key = "P:S", indexes = { ByH = { partition_key = "H:S" } } } ]] })
+        return { table = "Things", partition_key = "P:S", indexes = { ByH = { partition_key = "H:S" } },
+          triggers = { welcome = "drop" } } ]] })
       assert(db:reload())
       assert.are.equal(1, db:count("Things/ByH", { H = "h" }))
       scratch.invalid("The table does not have the specified index: ByG", db:query_page("Things/ByG", { G = "g" }))
