@@ -266,7 +266,7 @@ describe("triggers in a ring", function()
 
     reload(adding:format("parallel = 3, paused = true,", "second"))
     put(91, 120)
-    reload ""
+    reload 'late = "drop"'
     cluster.wait_until("each group has logged its backlog", function()
       local lost = 0
       for count in markdown.read(folder .. "/n1.log"):gmatch "(%d+) unhandled records" do lost = lost + count end
