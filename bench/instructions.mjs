@@ -11,7 +11,7 @@
 // With TABLES=N, the database has so many other tables, which are older. With TAILS=N, so many of those have an idle TAIL.
 // With ALIAS=1, the module of the operations whose names begin with "Lua" keeps _G in a variable.
 // With PENLIGHT=1, the module of the procedures requires Debian's Penlight, and does not use it.
-// With EDITION=2027, that module has this edition. With ARGS=1, its three procedures declare their arguments.
+// With ARGS=1, its three procedures declare their arguments.
 //
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
@@ -36,7 +36,7 @@ const CALLERS = 64; // connections that call a procedure of bench/procedures tog
 const ACCOUNTS = 10000;
 const PAGES = 50; // partition keys with a hundred items each
 
-const { KEY, CACHE, ALIAS, PENLIGHT, EDITION, ARGS } = process.env;
+const { KEY, CACHE, ALIAS, PENLIGHT, ARGS } = process.env;
 const TABLES = Number(process.env.TABLES ?? 0), TAILS = Number(process.env.TAILS ?? 0);
 const SECRET = "5".repeat(40);
 const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest();
@@ -334,7 +334,7 @@ const DECLARATIONS = `for name, args in pairs {
 function varyDefinition(module) {
   const text = readFileSync(module, "utf8"), definition = /^return \{(?= procedures)/m;
   if (!definition.test(text)) throw new Error(`${module} does not end as expected`);
-  writeFileSync(module, text.replace(definition, `${ARGS ? DECLARATIONS : ""}return {${EDITION ? ` edition = ${EDITION},` : ""}`));
+  writeFileSync(module, text.replace(definition, `${ARGS ? DECLARATIONS : ""}return {`));
 }
 
 rmSync(directory, { recursive: true, force: true });

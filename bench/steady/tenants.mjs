@@ -24,7 +24,7 @@ local function raise_priority(old)
 end
 
 return {
-  edition = 2027, table = "Issues", partition_key = "Tenant:S", sort_key = "No:N",
+  table = "Issues", partition_key = "Tenant:S", sort_key = "No:N",
   indexes = {
     ByState = { sort_key = "State:S" },
     ByTitle = { sort_key = "Key:S", version = ${rebuilds + 1}, project = function(issue)

@@ -1,6 +1,5 @@
 --- `day` gets one item, and then queries another partition key.
 return {
-  edition = 2027,
   table = "Rooms", partition_key = "Id:S", sort_key = "N:N",
   procedures = {
     day = function(db, args)

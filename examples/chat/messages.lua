@@ -7,7 +7,6 @@ local function beginning(text, count)
 end
 
 return {
-  edition       = 2027,
   table         = "Messages",
   partition_key = "ChatID:S",
   sort_key      = "MsgID:S",

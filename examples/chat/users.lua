@@ -1,6 +1,5 @@
 --- Users: who may be the UserID of a message.
 return {
-  edition       = 2027,
   table         = "Users",
   partition_key = "UserID:S",
 

@@ -4,7 +4,6 @@ local function domain(url)
 end
 
 return {
-  edition       = 2027,
   table         = "Links",
   partition_key = "Code:S",
 

@@ -14,7 +14,6 @@ local function merge(db, record)
 end
 
 return {
-  edition       = 2027,
   table         = "Carts",
   partition_key = "Customer:S",
   stream        = "new_and_old_images",

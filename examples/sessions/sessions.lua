@@ -1,6 +1,5 @@
 --- Sessions: a token in a browser's cookie, and who is behind it until when.
 return {
-  edition       = 2027,
   table         = "Sessions",
   partition_key = "Token:S",
   ttl           = "ExpiresAt",        -- seconds since 1970

@@ -1,6 +1,5 @@
 --- Carts: one partition for each customer, one item for each product in the cart.
 return {
-  edition       = 2027,
   table         = "Carts",
   partition_key = "CustomerID:S",
   sort_key      = "ProductID:S",

@@ -23,6 +23,5 @@ local function checkout(db, args)
 end
 
 return {
-  edition    = 2027,
   procedures = { checkout = { args = { customer = "S", order = "S?" }, run = checkout } },
 }

@@ -10,7 +10,6 @@ local function register(db, args)
 end
 
 return {
-  edition       = 2027,
   table         = "Customers",
   partition_key = "CustomerID:S",
   procedures    = { register = { args = { customer = "S", mail = "S" }, run = register } },

@@ -28,7 +28,6 @@ local function became_paid(record)
 end
 
 return {
-  edition       = 2027,
   table         = "Orders",
   partition_key = "CustomerID:S",
   sort_key      = "OrderID:S",

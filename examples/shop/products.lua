@@ -4,7 +4,6 @@ local function is_whole(value)
 end
 
 return {
-  edition       = 2027,
   table         = "Products",
   partition_key = "ProductID:S",
 

@@ -12,7 +12,6 @@ local function report(db, _, due)
 end
 
 return {
-  edition       = 2027,
   table         = "Reports",
   partition_key = "Day:S",
   jobs          = { report = { cron = "0 3 * * *", run = report } },

@@ -328,6 +328,7 @@ static void begin_call(lua_State *L, int arg, enum pl_operation_name name, struc
     inner = pl_perilune_begin(handle->db, name);
     if (inner == NULL)
         luaL_error(L, "out of memory");
+    call->is_of_program = pl_perilune_transaction(handle->db) == NULL;
     call->owner = inner;
     call->op = &inner->op;
     call->rows = &inner->rows;
@@ -373,6 +374,13 @@ static void failed(lua_State *L, struct pl_call *call, int rc)
         transaction->failed(transaction->state, call->op, rc, pl_call_site_of(L));
 }
 
+static const struct pl_table *find_table(const struct pl_call *call, struct pl_bytes name)
+{
+    const struct pl_perilune_call *inner = call->owner;
+
+    return pl_db_find_table(pl_perilune_transaction(inner->db), name);
+}
+
 static int wait_for_change(lua_State *L)
 {
     return pl_db_wait(L, pl_perilune_transaction(check_open(L, 1)->db)) ? luaL_error(L, PL_WORDS_CALL_WAITS)
@@ -384,6 +392,7 @@ static const struct pl_call_engine call_engine = { .begin = begin_call,
                                                    .end = end_call,
                                                    .refused = refused,
                                                    .failed = failed,
+                                                   .find_table = find_table,
                                                    .transact = pl_database_transact };
 
 /* ---- the handle ------------------------------------------------------------------------------------- */

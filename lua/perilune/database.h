@@ -37,6 +37,7 @@ int pl_database_pipeline(lua_State *L);
 
 /** db:read and db:subscribe, in live_read.c. */
 int pl_database_read(lua_State *L);
+int pl_database_read_in_pipeline(lua_State *L);
 int pl_database_subscribe(lua_State *L);
 
 /** db:load, in load.c. */

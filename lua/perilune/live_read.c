@@ -4,6 +4,7 @@
 #include "database.h"
 
 #include "engine/script/db/call.h"
+#include "engine/script/db/call_options.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
@@ -64,31 +65,47 @@ static int return_refusal(lua_State *L)
     return 5;
 }
 
-int pl_database_read(lua_State *L)
+/* The only option is on_failure = "RETURN". */
+static bool has_on_failure(lua_State *L)
+{
+    luaL_argexpected(L, lua_isnil(L, OPTIONS) || lua_istable(L, OPTIONS), OPTIONS, "table");
+    pl_contents_inherit(L, OPTIONS, (const char *const[]){ "on_failure", NULL });
+    for (lua_pushnil(L); lua_istable(L, OPTIONS) && lua_next(L, OPTIONS) != 0; lua_pop(L, 3))
+        if (strcmp(luaL_tolstring(L, -2, NULL), "on_failure") != 0 ||
+            strcmp(luaL_tolstring(L, -2, NULL), "RETURN") != 0)
+            luaL_error(L, "db:read takes only the option on_failure = \"RETURN\": to wait, use db:subscribe");
+    lua_settop(L, OPTIONS);
+    return pl_options_have_on_failure(L, OPTIONS);
+}
+
+/* A program could take the nil of a failure for the procedure's result. */
+static int read_result(lua_State *L, bool may_raise)
 {
     struct pl_call *call;
     int rc;
 
     check_arguments(L);
-    luaL_argcheck(L, lua_isnil(L, OPTIONS), OPTIONS, "db:read takes no options: to wait, use db:subscribe");
+    may_raise = !has_on_failure(L) && may_raise;
     call = pl_call_begin(L, DB, PL_OP_CALL);
     rc = take_args(L, call);
     if (rc == 0)
         rc = push_update(L, call, pl_str(""));
     if (rc != 0)
-        return pl_call_fail_reply(L, call, rc);
+        return may_raise ? pl_call_raise_reply(L, call, rc) : pl_call_fail_reply(L, call, rc);
     if (lua_getfield(L, -1, "refusal") != LUA_TNIL)
         return return_refusal(L);
     lua_getfield(L, -2, "result");
     return 1;
 }
 
-/* An iterator cannot return a failure. */
-static int raise_failure(lua_State *L, struct pl_call *call, int rc)
+int pl_database_read(lua_State *L)
 {
-    int count = pl_call_fail_reply(L, call, rc);
+    return read_result(L, true);
+}
 
-    return luaL_error(L, "%s: %s", lua_tostring(L, 2 - count), lua_tostring(L, 1 - count));
+int pl_database_read_in_pipeline(lua_State *L)
+{
+    return read_result(L, false);
 }
 
 static int next_update(lua_State *L)
@@ -110,7 +127,7 @@ static int next_update(lua_State *L)
     if (rc == 0)
         rc = push_update(L, call, seen);
     if (rc != 0)
-        return raise_failure(L, call, rc);
+        return pl_call_raise_reply(L, call, rc);
     lua_getfield(L, -1, "version");
     if (lua_rawequal(L, -1, SEEN))
         lua_pushnil(L);
@@ -161,7 +178,7 @@ int pl_database_subscribe(lua_State *L)
     call = pl_call_begin(L, DB, PL_OP_CALL);
     rc = take_args(L, call);
     if (rc != 0)
-        return raise_failure(L, call, rc);
+        return pl_call_raise_reply(L, call, rc);
     lua_pushlstring(L, call->op->asked.item.bytes.data, call->op->asked.item.bytes.len);
     lua_replace(L, ARGS);
     pl_call_end(call);

@@ -290,7 +290,7 @@ local database = {}
 ---@field names? table<string, string>           { n = "attribute" } for #n
 ---@field values? table<string, perilune.value>  { v = value } for :v
 ---@field returns? "NONE"|"ALL_OLD"|"UPDATED_OLD"|"ALL_NEW"|"UPDATED_NEW"
----@field on_failure? "RETURN"|"ALL_OLD"|"DUPLICATE" return a refusal: alone, with the item, or with the refused value
+---@field on_failure? "RETURN"|"ANY"|"ALL_OLD"|"DUPLICATE" return a refusal, with the item or the refused value
 ---@field capacity? perilune.capacity
 
 ---@class perilune.changes            each name is one top-level attribute
@@ -351,7 +351,7 @@ local database = {}
 function database:put(table, item, options) end
 ---@param table string
 ---@param key perilune.item
----@param options? perilune.read_options
+---@param options? perilune.read_options|{ on_failure: "RETURN" }  without `on_failure`, a program's failure is raised
 ---@return perilune.item? item only nil when there is none
 ---@return string? sentence
 ---@return string? code
@@ -451,7 +451,7 @@ function database:load(table, items, options) end
 ---@field args? perilune.value        for "@name"
 ---@field names? table<string, string>
 ---@field values? table<string, perilune.value>
----@field on_failure? "RETURN"|"ALL_OLD"|"DUPLICATE" return a refusal. With "ALL_OLD", its reason has the item
+---@field on_failure? "RETURN"|"ANY"|"ALL_OLD"|"DUPLICATE" return a refusal. With "ALL_OLD", its reason has the item
 ---@field project? string|string[]
 
 ---@class perilune.cancellation_reason
@@ -489,12 +489,13 @@ function database:call(name, args, options) end
 ---Call a procedure that only reads. Modules do not have this method.
 ---@param name string
 ---@param args? perilune.item
+---@param options? { on_failure?: "RETURN" }  without it, a failure other than a refusal is raised
 ---@return any result  nil if the procedure returned nothing, or failed
 ---@return string? message
 ---@return string? code
 ---@return nil
 ---@return perilune.refusal? refusal
-function database:read(name, args) end
+function database:read(name, args, options) end
 
 ---@class perilune.live_update
 ---@field version string
@@ -639,7 +640,7 @@ function database:tail(table, options) end
 
 ---Modules and define may have functions; create_table and alter_table take data.
 ---@class perilune.table_definition
----@field edition? 2027                the safe rules of docs/reference/editions.md
+---@field edition? 2027                has no effect
 ---@field table string
 ---@field attach? true                only adds functions to a table that is defined elsewhere
 ---@field partition_key? string       "Name:S", "Name:N" or "Name:B". Required without attach
@@ -702,7 +703,7 @@ function database:run_triggers() end
 function database:run_due() end
 
 ---@class perilune.routines           a definition without a table
----@field edition? 2027                the safe rules of docs/reference/editions.md
+---@field edition? 2027                has no effect
 ---@field procedures? table<string, perilune.procedure|perilune.procedure_definition>
 ---@field jobs? table<string, perilune.job_definition>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 #include "engine/script/db/call_keys.h"
+#include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
@@ -67,7 +68,7 @@ static void copy_inherited(lua_State *L)
         pl_key_condition_inherit(L, copy);
         lua_copy(L, copy, fields);
         if (pl_contents_inherit(L, fields, names)) {
-            pl_contents_warn_misspelled(L, copy, (const char *const[]){ "condition", "filter", NULL });
+            pl_contents_refuse_misspelled(L, copy, (const char *const[]){ "condition", "filter", NULL });
             lua_getmetatable(L, copy);
             pl_contents_push_own(L, -1);
             push_copy(L, fields);
@@ -129,6 +130,20 @@ static void push_pipeline(lua_State *L, int requests)
     lua_setmetatable(L, -2);
 }
 
+/* Replace the name on top of the stack. A failed read must not end the pipeline, so these two do not raise. */
+static void find_method(lua_State *L)
+{
+    const char *name = lua_tostring(L, -1);
+
+    if (strcmp(name, "get") == 0)
+        lua_pushcfunction(L, pl_call_get_in_pipeline);
+    else if (strcmp(name, "read") == 0)
+        lua_pushcfunction(L, pl_database_read_in_pipeline);
+    else
+        lua_getfield(L, 1, name);
+    lua_remove(L, -2);
+}
+
 /* Replace the request on top of the stack by its results. The database is at index 1. */
 static void run_request(lua_State *L)
 {
@@ -139,7 +154,7 @@ static void run_request(lua_State *L)
     lua_pop(L, 1);
     luaL_checkstack(L, count + 1, NULL);
     lua_rawgeti(L, request, 1);
-    lua_gettable(L, 1);
+    find_method(L);
     lua_pushvalue(L, 1);
     for (int i = 2; i <= count; i++)
         lua_rawgeti(L, request, i);

@@ -22,28 +22,6 @@ bool pl_declared_types_is_optional(struct pl_declared_types types, struct pl_byt
     return declared != NULL && declared->is_optional;
 }
 
-int pl_declared_types_drop_nulls(struct pl_declared_types types, struct pl_buf *buf, struct pl_item *item)
-{
-    struct pl_bytes rest = item->bytes, uncopied = rest, name;
-    uint32_t size_bytes = item->size_bytes;
-    struct pl_value value;
-
-    for (size_t left = rest.len; pl_attribute_take(&rest, &name, &value); left = rest.len) {
-        if (value.type != PL_TYPE_NULL || !pl_declared_types_is_optional(types, name))
-            continue;
-        pl_buf_append(buf, uncopied.data, uncopied.len - left);
-        uncopied = rest;
-        size_bytes -= (uint32_t)name.len + pl_value_size_bytes(value);
-    }
-    if (uncopied.len == item->bytes.len)
-        return 0;
-    pl_buf_append_bytes(buf, uncopied);
-    if (pl_buf_status(buf) != 0)
-        return PL_ENOMEM;
-    *item = (struct pl_item){ pl_buf_view(buf), size_bytes };
-    return 1;
-}
-
 /* ---- definitions ------------------------------------------------------------------------------------ */
 
 int pl_definition_take_type(const struct pl_definition_reader *l, const struct pl_definition_place *at,

@@ -32,12 +32,6 @@ const struct pl_declared_type *pl_declared_types_find(struct pl_declared_types t
 
 bool pl_declared_types_is_optional(struct pl_declared_types types, struct pl_bytes name);
 
-/**
- * Leave out the item's optional attributes that are null. Returns 1 if there were any:
- * `*item` is then a view of `buf`, which must be empty. Otherwise 0, or PL_ENOMEM.
- */
-int pl_declared_types_drop_nulls(struct pl_declared_types types, struct pl_buf *buf, struct pl_item *item);
-
 /** Add them to the JSON object `to` as its member `name`, in the form above. */
 void pl_declared_types_describe(struct pl_declared_types types, struct cJSON *to, const char *name);
 

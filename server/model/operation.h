@@ -191,7 +191,6 @@ struct pl_asked {
         bool is_forced;   /* REPLAY_DEAD_LETTERS: overtaken ones too, as 0.6.0 always does */
         bool
             shows_duplicate; /* PUT, UPDATE, CALL: the sender wants `reply.duplicate`. Older nodes ignore it */
-        bool expects_refusal; /* set after a function's write was refused: it has `on_failure` */
     };
     /* Reads that are sent to another group. The first two apply to consistent reads in any case. */
     bool needs_lease;     /* only the leader may answer */
@@ -355,7 +354,8 @@ struct pl_reply {
     struct pl_reason *why; /* a failure's own sentence; NULL: the general one of `rc` */
     bool
         is_verbatim; /* `why` comes from perilune.refuse(), so a procedure passes it on without its own line */
-    bool has_item;   /* GET found one; a write returns attributes; a failed condition shows the old item */
+    bool is_of_condition; /* a named condition has called it, and not before_write. Not sent to other nodes */
+    bool has_item; /* GET found one; a write returns attributes; a failed condition shows the old item */
     struct pl_item item;
     uint64_t count;   /* QUERY, SCAN: rows given, or that would have been (COUNT) */
     uint64_t scanned; /* evaluated, before the filter */

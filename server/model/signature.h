@@ -23,21 +23,10 @@ struct pl_value_type {
     uint32_t required_count; /* of the fields */
 };
 
-enum { PL_UNDECLARED_FIELDS_MAX = 32 };
-
-/** The undeclared fields that checks have reported. Their names can come from data, so further ones are ignored. */
-struct pl_undeclared_fields {
-    uint64_t hashes[PL_UNDECLARED_FIELDS_MAX];
-    uint32_t count;
-};
-
 struct pl_signature {
     struct pl_value_type args;    /* a map */
     struct pl_value_type *result; /* NULL: any */
     bool refines_args;            /* pl_declared_types_check_args() is not enough */
-    struct pl_undeclared {
-        struct pl_undeclared_fields args, result;
-    } undeclared;
 };
 
 /** Read `args` and `result` of the procedure at `at`. `outline` gets only the names and outer types of the arguments. */
@@ -56,19 +45,12 @@ static inline bool pl_signature_is_detailed(const struct pl_signature *signature
 
 struct pl_signature_check {
     const char *procedure;  /* its name, for messages */
-    bool is_strict;         /* a map inside the arguments may have only its declared fields */
     struct pl_arena *arena; /* for a value that has to change */
     struct pl_reason *why;
-    /* Each undeclared field that is no error is noted here, and reported the first time. NULL: they are ignored. */
-    struct pl_undeclared *undeclared;
-    void (*warn)(const struct pl_signature_check *check, bool is_result, const char *message);
 };
 
-/** Report an argument that `args` lacks. pl_signature_check_args() looks only at the fields inside arguments. */
-void pl_signature_note_argument(const struct pl_signature_check *check, struct pl_bytes name);
-
 /**
- * PL_EINVALID with the path of the first wrong value, or PL_ENOMEM. On success an empty map has become a list wherever one is
+ * PL_EINVALID with the path of the first wrong value or undeclared field, or PL_ENOMEM. On success an empty map has become a list wherever one is
  * declared, and the arguments have lost their optional fields that were null. A result of type 0 means that there is none.
  */
 int pl_signature_check_args(const struct pl_signature *signature, const struct pl_signature_check *check,

@@ -4,7 +4,6 @@
 #include "model/json/json.h"
 
 #include <stdlib.h>
-#include <xxhash.h>
 
 enum { NAME_SHOWN_MAX = 255, CHOICES_SHOWN_MAX = 20 };
 
@@ -19,7 +18,6 @@ struct path {
     const struct path *outer;
     struct pl_bytes name;
     uint32_t index; /* in a list, from 1; otherwise 0 */
-    bool is_data;   /* the name is a key that no field declares */
 };
 
 /* Choices and fields both begin with their bytes. */
@@ -94,64 +92,6 @@ static int refuse_choice(const struct walk *w, const struct path *path, const st
     return rc;
 }
 
-/* ---- undeclared fields ------------------------------------------------------------------------------ */
-
-/* It is the same for all elements of a list or a map. */
-static void write_general_path(struct pl_buf *out, const struct path *path)
-{
-    if (path == NULL)
-        return;
-    write_general_path(out, path->outer);
-    if (path->index > 0) {
-        pl_buf_append_bytes(out, pl_str("[]"));
-        return;
-    }
-    if (path->outer != NULL)
-        pl_buf_append_byte(out, '.');
-    write_path(out, &(struct path){ .name = path->is_data ? pl_str("*") : path->name });
-}
-
-static bool remember(struct pl_undeclared_fields *known, uint64_t hash)
-{
-    for (uint32_t i = 0; i < known->count; i++)
-        if (known->hashes[i] == hash)
-            return false;
-    if (known->count == PL_UNDECLARED_FIELDS_MAX)
-        return false;
-    known->hashes[known->count++] = hash;
-    return true;
-}
-
-/* `map` is the type that lacks the field. It stands for the rest of the path. */
-static void note_undeclared(const struct walk *w, const struct path *path, const struct pl_value_type *map)
-{
-    const struct pl_signature_check *check = w->check;
-    struct pl_buf shown = { 0 };
-    struct pl_reason message;
-
-    if (check->undeclared == NULL ||
-        !remember(w->is_result ? &check->undeclared->result : &check->undeclared->args,
-                  XXH3_64bits_withSeed(path->name.data, path->name.len, (uintptr_t)map)))
-        return;
-    write_general_path(&shown, path);
-    if (pl_buf_status(&shown) == 0) {
-        pl_reason_set(
-            &message, 0,
-            w->is_result
-                ? "%s returns the field %.*s, which its result does not declare: declare it, or leave it out"
-                : "a caller of %s passes the argument %.*s, which is not declared: declare it, or correct "
-                  "the caller",
-            check->procedure, (int)shown.len, shown.len > 0 ? shown.data : "");
-        check->warn(check, w->is_result, message.text);
-    }
-    pl_buf_deinit(&shown);
-}
-
-void pl_signature_note_argument(const struct pl_signature_check *check, struct pl_bytes name)
-{
-    note_undeclared(&(struct walk){ .check = check }, &(struct path){ .name = name }, NULL);
-}
-
 /* ---- checking --------------------------------------------------------------------------------------- */
 
 static int check_value(struct walk *w, const struct path *path, const struct pl_value_type *type,
@@ -204,13 +144,12 @@ static int check_map(struct walk *w, const struct path *path, const struct pl_va
     for (struct pl_bytes rest = map; rc == 0 && pl_attribute_take(&rest, &inner.name, &value);) {
         const struct pl_value_type *field = pl_value_type_field(type, inner.name);
 
-        inner.is_data = field == NULL && type->of != NULL;
         if (field != NULL || type->of != NULL)
             rc = check_value(w, &inner, field != NULL ? field : type->of, value);
-        else if (w->check->is_strict && !w->is_result && path != NULL)
+        else if (w->is_result)
+            rc = refuse(w, &inner, "is not declared: add it to fields, or leave it out");
+        else if (path != NULL)
             rc = refuse(w, &inner, "is not declared");
-        else if (w->is_result || path != NULL)
-            note_undeclared(w, &inner, type);
         required_count += field != NULL && !field->declared.is_optional;
         w->must_rewrite |= field != NULL && value.type == PL_TYPE_NULL && !w->is_result;
     }

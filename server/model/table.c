@@ -87,6 +87,14 @@ void pl_table_provision(const struct pl_table *table, bool all_enforced, uint64_
         provide(table->indexes[i].allowances, &table->indexes[i].throughput, all_enforced, now_ns);
 }
 
+bool pl_index_has_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes name)
+{
+    for (uint32_t i = 0; i < index->input_count; i++)
+        if (pl_bytes_equal(index->inputs[i], name))
+            return true;
+    return pl_key_schema_has(&table->keys, name) || pl_key_schema_has(&index->keys, name);
+}
+
 const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_bytes name)
 {
     for (uint32_t i = 0; i < table->index_count; i++)

@@ -94,7 +94,6 @@ struct pl_index {
     bool is_rebuilding;  /* some entries may still come from an earlier function */
 
     /* What this process has seen, for the warnings of engine/execute/item_mistakes.h. Copies lack this. */
-    _Atomic uint64_t filtered_names; /* attributes that an entry has had, or whose filter was warned of */
     atomic_uint
         keyless_items; /* for which the function has returned no whole key; UINT_MAX: it has returned one */
 };
@@ -422,6 +421,9 @@ void pl_table_provision(const struct pl_table *table, bool all_enforced, uint64_
 
 /** NULL when there is none. */
 const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_bytes name);
+
+/** For an index with `from`: does its function get this attribute? It also gets the keys of the table and of the index. */
+bool pl_index_has_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes name);
 
 /** The key or filter attribute of that name in the table, or in an index that no function computes. NULL when there is none. */
 const struct pl_key_attribute *pl_table_find_key(const struct pl_table *table, struct pl_bytes name);

@@ -2,7 +2,6 @@
 #include "node/reload_report.h"
 
 #include "base/feature.h"
-#include "engine/script/diagnostics/edition_review.h"
 #include "engine/shard/index_changes.h"
 #include "engine/shard/modules.h"
 #include "model/json/writer.h"
@@ -94,20 +93,6 @@ static void add_loss(struct report *r, struct pl_table *table, const struct pl_t
         pl_json_put_bool(&r->json, "counts_incomplete", true);
 }
 
-/* What it would lose if it were removed is the work that it must now do in transactions. */
-static void add_atomic(struct report *r, struct pl_table *table, const struct pl_trigger *trigger)
-{
-    struct pl_trigger_loss pending = pl_host_count_loss(r->host, table, trigger, NULL);
-
-    add_change(r, "alter", "trigger", table, trigger->name);
-    pl_json_put_bool(&r->json, "atomic", true);
-    pl_json_put_uint(&r->json, "records", pending.records);
-    pl_json_put_uint(&r->json, "marked_records", pending.marked_records);
-    pl_json_put_uint(&r->json, "dead_letters", pending.dead_letters);
-    if (pending.is_incomplete || pending.has_other_groups)
-        pl_json_put_bool(&r->json, "counts_incomplete", true);
-}
-
 static void compare_triggers(struct report *r, struct pl_table *before, const struct pl_table *after)
 {
     for (uint32_t i = 0; i < after->trigger_count; i++) {
@@ -117,9 +102,6 @@ static void compare_triggers(struct report *r, struct pl_table *before, const st
             add_change(r, "create", "trigger", after, after->triggers[i].name);
         else if (after->triggers[i].is_omitted && !old->is_omitted)
             add_change(r, "pause", "trigger", after, old->name);
-        else if (after->triggers[i].atomic && !old->atomic &&
-                 pl_script_has_edition(r->new_script, after->name))
-            add_atomic(r, before, old);
     }
     for (uint32_t i = 0; i < before->trigger_count; i++)
         add_loss(r, before, &before->triggers[i], pl_table_trigger_by_id(after, before->triggers[i].id));
@@ -171,46 +153,6 @@ static void add_routines(struct report *r, const char *action, enum pl_routine_k
             add_change(r, action, kind == PL_ROUTINE_JOB ? "job" : "procedure", NULL, pl_str(routine->name));
 }
 
-/* A file may be renamed in the same step, so it is known by its table and its jobs. */
-static bool is_successor(const struct report *r, const struct pl_script_module *old,
-                         const struct pl_script_module *new)
-{
-    const struct pl_routines *routines = &old->module->routines;
-
-    for (uint32_t i = 0; i < routines->count; i++) {
-        const struct pl_routine *job =
-            pl_script_find_routine(r->new_script, PL_ROUTINE_JOB, pl_str(routines->all[i].name));
-
-        if (job != NULL && job->file == new->file->name)
-            return true;
-    }
-    return old->module->table != NULL &&
-           new->module->table != NULL &&pl_bytes_equal(old->module->table->name, new->module->table->name);
-}
-
-static bool gets_edition(const struct report *r, const struct pl_script_module *new)
-{
-    struct pl_script_module old;
-
-    for (uint32_t i = 0; r->old_script != NULL && pl_script_module(r->old_script, i, &old); i++)
-        if (new->module->has_edition && !old.module->has_edition && is_successor(r, &old, new))
-            return true;
-    return false;
-}
-
-static int review_editions(const struct report *r, const struct pl_tables *after)
-{
-    struct pl_script_module new;
-    int rc = 0;
-
-    for (uint32_t i = 0; rc == 0 && pl_script_module(r->new_script, i, &new); i++)
-        if (gets_edition(r, &new))
-            rc = pl_edition_review(
-                &new, new.module->table == NULL ? NULL : pl_tables_find(after, new.module->table->name),
-                r->logger);
-    return rc;
-}
-
 int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
                      struct pl_reload_warnings *warnings, struct pl_bytes samples, struct pl_buf *out,
                      struct pl_reason *why)
@@ -242,8 +184,7 @@ int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, str
     if (r.has_changes)
         pl_json_end_object(&r.json);
     pl_json_end_array(&r.json);
-    rc = review_editions(&r, after);
-    if (rc == 0 && (r.has_changes || !pl_shard_has_same_modules(shard, pl_buf_view(&scripts->packed))))
+    if (r.has_changes || !pl_shard_has_same_modules(shard, pl_buf_view(&scripts->packed)))
         rc = pl_reload_warnings_write(warnings, out); /* before a trial logs its failure there */
     if (rc == 0)
         rc = pl_reload_trials_write(shard, r.new_script, before, after, samples, out, why);

@@ -191,12 +191,13 @@ int pl_reload_trials_write(struct pl_shard *shard, struct pl_script *script, con
     return rc;
 }
 
-static bool has_table_in_edition(struct pl_script *script)
+/* A program's closures are not tried, because they may have effects. */
+static bool is_defined_in_file(const struct pl_script *script, struct pl_bytes table)
 {
     struct pl_script_module each;
 
     for (uint32_t i = 0; pl_script_module(script, i, &each); i++)
-        if (each.module->has_edition && each.module->table != NULL)
+        if (each.module->table != NULL && pl_bytes_equal(each.module->table->name, table))
             return true;
     return false;
 }
@@ -211,14 +212,13 @@ int pl_reload_trials_check_edition(struct pl_shard *shard, struct pl_script *scr
     struct pl_reason unused = { 0 }; /* the reload itself reports such a failure */
     int rc = 0;
 
-    if (!has_table_in_edition(script) ||
-        pl_shard_preview_load(shard, script, packed, &silent, &after, &features, &unused) != 0)
+    if (pl_shard_preview_load(shard, script, packed, &silent, &after, &features, &unused) != 0)
         return 0;
     before = pl_shard_newest_tables(shard);
     for (uint32_t i = 0; i < after->count && rc != PL_ECONFIG; i++) {
         const struct pl_table *table = after->tables[i], *current = pl_tables_find(before, table->name);
 
-        if (current != NULL && current != table && pl_script_has_edition(script, table->name))
+        if (current != NULL && current != table && is_defined_in_file(script, table->name))
             rc = try_table(&r, current, table);
     }
     pl_tables_unref(before);

@@ -30,7 +30,6 @@ local function own_article(db, args)
 end
 
 return {
-  edition = 2027,
   table = "Articles", partition_key = "Id:S", stream = "keys_only",
   attributes = { Author = "S", Title = "S", Body = "S", Tags = "L", Favourites = "N" },
 

@@ -3,7 +3,6 @@ local pages = require "lib.pages"
 local rules = require "lib.rules"
 
 return {
-  edition = 2027,
   table = "Comments", partition_key = "Article:S", sort_key = "Id:S",
   attributes = { Author = "S", Text = "S" },
 

@@ -17,7 +17,6 @@ local function setting(likes)
 end
 
 return {
-  edition = 2027,
   table = "Favourites", partition_key = "Article:S", sort_key = "User:S",
   before_write = rules.only_scripts,
   procedures = { favourite = setting(true), unfavourite = setting(false) },

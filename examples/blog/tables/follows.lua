@@ -5,7 +5,6 @@ local rules = require "lib.rules"
 local FOLLOWS_MAX = 200 -- a feed takes one query for each
 
 return {
-  edition = 2027,
   table = "Follows", partition_key = "User:S", sort_key = "Author:S",
   before_write = rules.only_scripts,
 

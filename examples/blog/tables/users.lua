@@ -14,7 +14,6 @@ local function claim(db, name, address)
 end
 
 return {
-  edition = 2027,
   table = "Users", partition_key = "Name:S",
   attributes = { Mail = "S", Bio = "S?" },
 

@@ -13,7 +13,6 @@ local function newest(db, room, count)
 end
 
 return {
-  edition       = 2027,
   table         = "Rooms",
   partition_key = "Room:S",
   sort_key      = "Number:N",

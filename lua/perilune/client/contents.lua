@@ -68,12 +68,12 @@ end
 
 ---@param given table
 ---@param names string separated by spaces
-local function warn_of_misspelled(given, names)
+local function refuse_misspelled(given, names)
   for name in next, contents.inherited(given) do
     local is_unknown = type(name) == "string" and not (" " .. names .. " "):find(" " .. name .. " ", 1, true)
     for known in (is_unknown and names or ""):gmatch "%S+" do
       if is_one_slip_apart(name, known) then
-        failure.warn(("the inherited field '%s' is ignored: did you mean '%s'?"):format(name, known))
+        failure.misuse("the inherited field '%s' is unknown: did you mean '%s'?", name, known)
       end
     end
   end
@@ -86,7 +86,7 @@ end
 ---@return boolean? has_inherited
 function contents.inherit(given, names)
   if not debug.getmetatable(given) then return given end
-  warn_of_misspelled(given, names .. " condition filter")
+  refuse_misspelled(given, names .. " condition filter")
   local fields, has_inherited = {}, false
   for name, value in next, given do fields[name] = value end
   for name in names:gmatch "%S+" do

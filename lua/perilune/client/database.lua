@@ -57,17 +57,17 @@ local ARGUMENT_COUNTS = {
   search = 3,
 }
 
+-- In the order of server/engine/script/db/call_options.h.
+local OPTIONS = "condition args names values returns on_failure project select filter where limit page_size "
+  .. "descending consistent unvalidated after segment segments capacity token wait_ms"
+
 ---@param surplus table
-local function warn_of_surplus(surplus)
-  local function has(name)
+---@return string? option the first one that it has
+local function find_option(surplus)
+  for name in OPTIONS:gmatch "%S+" do
     local ok, value = pcall(contents.field, surplus, name)
-    return ok and value ~= nil
+    if ok and value ~= nil and type(value) ~= "function" then return name end
   end
-  local lost = has "condition" and (has "filter" and "condition and filter are" or "condition is")
-    or has "filter" and "filter is"
-  if not lost and next(surplus) == nil then return end
-  failure.warn("too many arguments: a table is ignored, so check the place of the options"
-    .. (lost and ". Its " .. lost .. " ignored" or ""))
 end
 
 ---A table after the last argument is likely meant as the options. It may also be a further result of a call.
@@ -81,7 +81,12 @@ local function check_surplus(name, ...)
   end
   for i = count + 1, select("#", ...) do
     local value = select(i, ...)
-    if type(value) == "table" then warn_of_surplus(value) end
+    local option = type(value) == "table" and find_option(value)
+    if option then
+      error(("too many arguments: the option %s would be ignored, so check the place of the options"):format(option), 3)
+    elseif type(value) == "table" and next(value) ~= nil then
+      failure.warn "too many arguments: a table is ignored, so check the place of the options"
+    end
   end
 end
 
@@ -90,6 +95,15 @@ end
 ---@param code string?
 local function raise(message, code)
   error(code .. ": " .. message, 3)
+end
+
+---The nil of a failed get or read could pass for an answer. A procedure's refusal is one.
+---@param name string of the method
+---@param code string
+---@param given table? its options
+local function must_raise(name, code, given)
+  return (name == "get" or name == "read" and code ~= "WriteRejectedException")
+    and not (given and contents.field(given, "on_failure"))
 end
 
 -- ---- methods that are one request -----------------------------------------------------------------------
@@ -107,8 +121,8 @@ for _, builders in ipairs {
       local session = session_of(db)
       check_surplus(name, ...)
       local request, refusal = prepare(build, ...)
-      if refusal then return nil, refusal.message, refusal.code end
-      local outcome = session:run(request)
+      local outcome = refusal and reply.failed(refusal) or session:run(request)
+      if outcome[3] and must_raise(name, outcome[3], (select(3, ...))) then raise(outcome[2], outcome[3]) end
       return unpack(outcome, 1, outcome.n)
     end
 

@@ -1,7 +1,9 @@
 --- db:read and db:subscribe. Each poll is an ordinary read, so a subscription holds no connection between its updates.
+local contents = require "perilune.client.contents"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
+local next = require "perilune.portable.next"
 local options = require "perilune.client.options"
 local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"
@@ -51,10 +53,14 @@ end
 
 ---@param name string
 ---@param args table?
----@param given nil
+---@param given table?
 ---@return perilune.request
 function live_read.read(name, args, given)
-  if given ~= nil then failure.misuse "db:read takes no options: to wait, use db:subscribe" end
+  for option, value in next, given == nil and {} or contents.inherit(options.table(given, "options"), "on_failure") do
+    if option ~= "on_failure" or value ~= "RETURN" then
+      failure.misuse 'db:read takes only the option on_failure = "RETURN": to wait, use db:subscribe'
+    end
+  end
   return { line = begin_line(name, args) .. '""', results = read_results }
 end
 

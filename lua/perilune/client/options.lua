@@ -5,6 +5,8 @@ local next = require "perilune.portable.next"
 
 local options = {}
 
+local unpack = rawget(table, "unpack") or rawget(_G, "unpack")
+
 ---@alias perilune.options.rule fun(value: any, name: string)
 
 ---@param lua_type string
@@ -45,6 +47,17 @@ local any_table = of_type("table", "a table")
 
 local function anything() end
 
+---A name in a table is one attribute, even if it looks like a path.
+---@param field string
+---@param name string
+---@param before string what precedes the path in the string form
+---@param after string
+function options.refuse_path(field, name, before, after)
+  if not name:find(".", 1, true) and not name:find "%[.*%]$" then return end
+  failure.misuse('%s: "%s" is one name here, and not a path: use the string "%s%s%s" instead of a table. '
+    .. "If it is one name, write #name in that string, and pass it in names", field, name, before, name, after)
+end
+
 local function projection(value, name)
   if type(value) ~= "table" then return text(value, name) end
   contents.check(value, name)
@@ -52,6 +65,7 @@ local function projection(value, name)
     if type(value[i]) ~= "string" then
       failure.misuse("project: expected attributes' names, got a %s", type(value[i]))
     end
+    options.refuse_path("project", value[i], "", "")
   end
 end
 
@@ -72,7 +86,7 @@ local duration = integer(1, 600000)
 local RULES = {
   condition = text, args = anything, names = any_table, values = any_table, token = text,
   returns = one_of("NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"),
-  on_failure = one_of("ALL_OLD", "DUPLICATE"),
+  on_failure = one_of("ALL_OLD", "ANY", "DUPLICATE", "RETURN"),
   capacity = of_type("table", "a table to add to"),
 
   project = projection, filter = text, where = where, consistent = flag, descending = flag, unvalidated = flag,
@@ -92,8 +106,9 @@ local RULES = {
 }
 
 ---@param names string the options that a method accepts, separated by spaces
+---@param only_failures? string[] the values of on_failure, if the method does not accept all
 ---@return fun(given: any): table check returns a copy, because the program may change its table later
-function options.accepting(names)
+function options.accepting(names, only_failures)
   local rules = {}
   for name in names:gmatch "%S+" do rules[name] = assert(RULES[name], name) end
   return function(given)
@@ -103,13 +118,15 @@ function options.accepting(names)
     local fields, has_defaults = contents.inherit(given, names)
     for name, value in next, fields do
       if not rules[name] then failure.misuse("there is no option '%s' here; there are: %s", tostring(name), names) end
-      if name ~= "on_failure" or value ~= "RETURN" then -- a client always returns the error
-        rules[name](value, name)
-        checked[name] = value
-      end
+      rules[name](value, name)
+      checked[name] = value
+    end
+    if checked.on_failure and only_failures then one_of(unpack(only_failures))(checked.on_failure, "on_failure") end
+    if checked.on_failure == "RETURN" or checked.on_failure == "ANY" then -- these mean nothing to the server
+      checked.on_failure = nil
     end
     if checked.args ~= nil and not has_defaults and not (checked.condition or ""):find "^@." then
-      failure.warn 'args is ignored without a named condition: add condition = "@name", or use values'
+      failure.misuse 'args is ignored without a named condition: add condition = "@name", or use values'
     end
     return checked
   end

@@ -4,6 +4,7 @@ local contents = require "perilune.client.contents"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local next = require "perilune.portable.next"
+local refuse_path = require("perilune.client.options").refuse_path
 local syntax = require "perilune.client.syntax"
 
 local update = {}
@@ -11,6 +12,7 @@ local update = {}
 -- server/engine/script/db/call_update.c writes the same expression for the embedded engine.
 local CLAUSES = { "set", "remove", "add", "delete" }
 local SIGNS = { set = "=", remove = "", add = " ", delete = " " }
+local EXAMPLES = { set = " = :value", remove = "", add = " :value", delete = " :value" }
 local ATTRIBUTES_MAX = 255
 local INLINE_BYTES_MAX = 4000 -- of names and separators. An expression has at most 4096 bytes, not counting its values
 
@@ -30,6 +32,10 @@ local function names_of(field, clause)
     end
     names[#names + 1] = is_list and value or key
     if names[#names] == "" then failure.invalid("update: %s: an attribute's name cannot be empty", field) end
+    refuse_path(field, names[#names], field:upper() .. " ", EXAMPLES[field])
+  end
+  if field == "add" and not names[1] then
+    failure.misuse "update: nothing is added: check whether the number is nil, or leave out add"
   end
   table.sort(names)
   return names
@@ -54,7 +60,7 @@ end
 ---@param changes table
 ---@param options table checked
 ---@param placeholders perilune.placeholders gets those that the expression uses
----@return string? expression nil if nothing is to be changed
+---@return string expression
 function update.expression(changes, options, placeholders)
   local names, parts, count = {}, {}, 0
   changes = contents.inherit(changes, "set remove add delete")
@@ -80,8 +86,11 @@ function update.expression(changes, options, placeholders)
     end
     parts[#parts + 1] = actions[1] and field:upper() .. " " .. table.concat(actions, ",")
   end
-  if count == 0 and names.add then failure.warn "update: nothing is added: check whether the number is nil" end
-  return parts[1] and table.concat(parts, " ")
+  if count == 0 then
+    failure.misuse("update: nothing is changed, because Lua drops a field that is nil: to remove an attribute, "
+      .. 'use remove = { "Name" }. If there is no change, leave out the update')
+  end
+  return table.concat(parts, " ")
 end
 
 return update

@@ -1,7 +1,6 @@
 --- One item for each project, written by the trigger in tasks.lua.
 ---@type perilune.table_definition
 return {
-  edition       = 2027,
   table         = "Projects",
   partition_key = "ProjectId:S",
 }

@@ -5,7 +5,6 @@ local WEEK_S = 7 * 24 * 3600
 
 ---@type perilune.table_definition
 return {
-  edition       = 2027, -- the safe rules, which every new module should have
   table         = "Tasks",
   partition_key = "ProjectId:S",
   sort_key      = "Id:S",

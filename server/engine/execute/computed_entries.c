@@ -2,7 +2,6 @@
 #include "engine/execute/computed_entries.h"
 
 #include "engine/execute/item_mistakes.h"
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/values/bind_item.h"
 #include "model/json/json.h"
@@ -142,7 +141,6 @@ struct job {
     const struct pl_index_work *work;
     const struct pl_index *index;
     const struct pl_item *item;
-    struct pl_hidden_reads *hidden; /* NULL: the function sees the whole item */
     struct pl_reason *why;
 
     enum pl_projected kind;
@@ -182,8 +180,8 @@ static int call_function(struct job *job)
         return pl_reason_set(job->why, PL_ESCRIPT,
                              "indexes.%.*s: the loaded module has no project function for it",
                              NAME(job->index->name));
-    rc = pl_script_project(work->script, (uint32_t)(defined - definition->indexes), job->item, job->hidden,
-                           work->arena, &job->result_bytes, &job->result, &job->kind, job->why);
+    rc = pl_script_project(work->script, (uint32_t)(defined - definition->indexes), job->item, work->arena,
+                           &job->result_bytes, &job->result, &job->kind, job->why);
     return rc == PL_EINVALID ? refuse_list(job) : rc;
 }
 
@@ -266,6 +264,13 @@ static void find_keys(struct job *job)
             job->keys[job->key_count++] = attribute;
 }
 
+/* A null in an optional attribute counts as absent. */
+static bool is_null_key(const struct job *job, const struct attribute *attribute)
+{
+    return attribute->value.type == PL_TYPE_NULL && pl_key_schema_has(&job->index->keys, attribute->name) &&
+           pl_declared_types_is_optional(job->work->table->attributes, attribute->name);
+}
+
 /*
  * The item's own key replaces what the function has returned for it. Keys of the index that the function has not computed come
  * from the item. Both are sorted by name already, so they are merged. The result is a view of `job->entry_bytes`.
@@ -283,8 +288,10 @@ static struct pl_item add_keys(struct job *job, struct pl_bytes computed)
         bool takes_key = order > 0 || (order == 0 && pl_key_schema_has(&job->work->table->keys, key->name));
         const struct attribute *taken = takes_key ? key : &next;
 
-        pl_buf_append_bytes(&job->entry_bytes, taken->whole);
-        size_bytes += (uint32_t)taken->name.len + pl_value_size_bytes(taken->value);
+        if (!is_null_key(job, taken)) {
+            pl_buf_append_bytes(&job->entry_bytes, taken->whole);
+            size_bytes += (uint32_t)taken->name.len + pl_value_size_bytes(taken->value);
+        }
         key += order >= 0;
         if (order <= 0)
             has_next = take_attribute(&computed, &next);
@@ -377,12 +384,10 @@ static void look_for_mistake(struct job *job, const struct pl_computed_entries *
 }
 
 static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
-                   struct pl_hidden_reads *hidden, struct pl_computed_entries *out, struct pl_reason *why)
+                   struct pl_computed_entries *out, struct pl_reason *why)
 {
     struct attribute keys[4 * PL_KEY_COMPONENTS_MAX];
-    struct job job = {
-        .work = work, .index = index, .item = item, .hidden = hidden, .why = why, .keys = keys
-    };
+    struct job job = { .work = work, .index = index, .item = item, .why = why, .keys = keys };
     int rc = get_result(&job);
 
     if (rc == 0 && job.kind != PL_PROJECTED_NOTHING)
@@ -399,19 +404,11 @@ static int compute(const struct pl_index_work *work, const struct pl_index *inde
 
 /* ---- the function's inputs -------------------------------------------------------------------------- */
 
-static bool is_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes name)
-{
-    for (uint32_t i = 0; i < index->input_count; i++)
-        if (pl_bytes_equal(index->inputs[i], name))
-            return true;
-    return pl_key_schema_has(&table->keys, name) || pl_key_schema_has(&index->keys, name);
-}
-
 static bool take_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes *in,
                        struct attribute *out)
 {
     while (take_attribute(in, out))
-        if (is_input(table, index, out->name))
+        if (pl_index_has_input(table, index, out->name))
             return true;
     return false;
 }
@@ -444,44 +441,17 @@ static int keep_inputs(const struct pl_table *table, const struct pl_index *inde
     return pl_buf_status(bytes);
 }
 
-/* A function that handles nulls keeps its results, because it gets the item without them only after a failure. */
-static int compute_with_nulls(const struct pl_index_work *work, const struct pl_index *index,
-                              const struct pl_item *item, struct pl_hidden_reads *hidden,
-                              struct pl_computed_entries *out, struct pl_reason *why)
-{
-    size_t results_len = work->results != NULL ? work->results->len : 0;
-    struct pl_item without_nulls = *item;
-    struct pl_buf bytes = { 0 };
-    int rc = compute(work, index, item, hidden, out, why), dropped;
-
-    if (rc != PL_ESCRIPT || pl_edition_has_raised(why))
-        return rc;
-    dropped = pl_declared_types_drop_nulls(work->table->attributes, &bytes, &without_nulls);
-    if (dropped == 1) {
-        if (work->results != NULL)
-            work->results->len = results_len;
-        if (why != NULL)
-            why->text[0] = '\0';
-        rc = compute(work, index, &without_nulls, hidden, out, why);
-    }
-    pl_buf_deinit(&bytes);
-    return dropped < 0 ? dropped : rc;
-}
-
-/* A function that fails without the attribute gets the warning too, because its error does not name the cause. */
 static int compute_from_inputs(const struct pl_index_work *work, const struct pl_index *index,
                                struct pl_item item, struct pl_computed_entries *out, struct pl_reason *why)
 {
-    struct pl_hidden_reads hidden = { .whole = item };
     struct pl_item inputs = item;
     struct pl_buf bytes = { 0 };
     struct pl_reason text;
     int rc = keep_inputs(work->table, index, &bytes, &inputs);
 
     if (rc == 0)
-        rc = compute_with_nulls(work, index, &inputs, &hidden, out, why);
-    if (work->warn != NULL && (out->count == 0 || hidden.first[0] != '\0') &&
-        pl_item_mistake_in_inputs(work->table, index, item, hidden.first, &text))
+        rc = compute(work, index, &inputs, out, why);
+    if (work->warn != NULL && out->count == 0 && pl_item_mistake_in_inputs(work->table, index, item, &text))
         work->warn(work, index, item, &text);
     pl_buf_deinit(&bytes);
     return rc;
@@ -491,6 +461,6 @@ int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_ind
                            const struct pl_item *item, struct pl_computed_entries *out, struct pl_reason *why)
 {
     *out = (struct pl_computed_entries){ 0 };
-    return index->input_count == 0 ? compute_with_nulls(work, index, item, NULL, out, why)
+    return index->input_count == 0 ? compute(work, index, item, out, why)
                                    : compute_from_inputs(work, index, *item, out, why);
 }

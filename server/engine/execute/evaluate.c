@@ -183,6 +183,7 @@ static int test_named_condition(struct write *w)
     if (rc == 0)
         return holds ? 0 : condition_failed(w);
     w->op->reply.is_verbatim = pl_reason_details(&w->evaluator->why, rc, &(struct pl_item){ 0 });
+    w->op->reply.is_of_condition = true;
     return rc;
 }
 
@@ -302,6 +303,18 @@ static int check_types(struct write *w)
         return 0;
     return pl_declared_types_check_item(w->table->attributes, w->table->name, w->new,
                                         w->has_old ? &w->old : NULL, &w->evaluator->why);
+}
+
+/* As in DynamoDB, a client may write a time that never comes. Lua may not. `asked` is the item that before_write has got. */
+static int check_ttl(struct write *w, struct pl_item asked)
+{
+    enum pl_actor by = w->op->asked.actor;
+    bool is_of_lua = by == PL_ACTOR_TRIGGER || pl_actor_is_procedure(by) || pl_actor_is_migration(by);
+
+    if (!is_of_lua && asked.bytes.data == w->new.bytes.data)
+        return 0;
+    return pl_expiry_check_change(w->table, w->has_old ? &w->old : NULL, is_of_lua ? NULL : &asked, w->new,
+                                  &w->evaluator->why);
 }
 
 static int refuse_size(struct write *w)
@@ -672,6 +685,7 @@ static int return_values(struct write *w)
 
 static int judge(struct write *w)
 {
+    struct pl_item asked;
     int rc = admit(w);
 
     if (rc == 0)
@@ -684,7 +698,10 @@ static int judge(struct write *w)
         rc = test_named_condition(w);
     if (rc != 0 || w->op->name == PL_OP_CONDITION_CHECK)
         return rc;
+    asked = w->new;
     rc = run_before_write(w);
+    if (rc == 0 && w->has_new && w->table->ttl_attribute.len > 0)
+        rc = check_ttl(w, asked);
     if (rc == 0)
         rc = check_types(w);
     if (rc == 0)

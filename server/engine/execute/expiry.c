@@ -30,6 +30,41 @@ bool pl_expiry_second(const struct pl_table *table, struct pl_item item, uint64_
     return find_number(table, item, &number) && second_of(&number, second);
 }
 
+static bool has_value(const struct pl_item *item, struct pl_bytes name, struct pl_value value)
+{
+    struct pl_value found;
+
+    return item != NULL && pl_item_find(*item, name, &found) && pl_value_equal(found, value);
+}
+
+/* As seconds, such a number is after the year 33000. As milliseconds, it is after 2001. */
+static bool is_too_large(struct pl_value value)
+{
+    struct pl_number number, bound;
+
+    pl_value_number(value, &number);
+    pl_number_from_int64(INT64_C(1000000000000), &bound);
+    return pl_number_compare(&number, &bound) >= 0;
+}
+
+int pl_expiry_check_change(const struct pl_table *table, const struct pl_item *stored,
+                           const struct pl_item *asked, struct pl_item after, struct pl_reason *why)
+{
+    struct pl_bytes name = table->ttl_attribute;
+    struct pl_value value;
+
+    if (!pl_item_find(after, name, &value) ||
+        !(value.type == PL_TYPE_S || (value.type == PL_TYPE_N && is_too_large(value))) ||
+        has_value(stored, name, value) || has_value(asked, name, value))
+        return 0;
+    return pl_reason_set(
+        why, PL_EINVALID,
+        "the time to live %.*s of %.*s is %s, so the item would never expire: write a number "
+        "of seconds since 1970, or 0 for no expiry",
+        (int)name.len, name.data, (int)table->name.len, table->name.data,
+        value.type == PL_TYPE_S ? "text" : "10^12 or more, as milliseconds are");
+}
+
 bool pl_expiry_is_due(const struct pl_table *table, struct pl_item item, int64_t now_ms)
 {
     struct pl_number at_ms, now, oldest;

@@ -151,17 +151,11 @@ static bool lists_input(const struct pl_index *index, struct pl_bytes name)
 }
 
 bool pl_item_mistake_in_inputs(const struct pl_table *table, const struct pl_index *index,
-                               struct pl_item item, const char *hidden, struct pl_reason *out)
+                               struct pl_item item, struct pl_reason *out)
 {
     struct pl_bytes other;
     struct pl_value value;
 
-    if (hidden[0] != '\0') {
-        pl_reason_set(out, 0,
-                      "index %.*s/%.*s: project reads %s, and gets nil because from lacks it: add it there",
-                      NAME(table->name), NAME(index->name), hidden);
-        return true;
-    }
     for (const struct pl_bytes *input = index->inputs; input < index->inputs + index->input_count; input++) {
         if (pl_item_find(item, *input, &value) || !find_other_spelling(item, *input, &other) ||
             lists_input(index, other))

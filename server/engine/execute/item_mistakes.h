@@ -25,9 +25,9 @@ bool pl_item_mistake_in_index(const struct pl_table *table, const struct pl_inde
 bool pl_item_mistake_in_entry(const struct pl_table *table, const struct pl_index *index, struct pl_item item,
                               struct pl_item entry, bool is_listed, struct pl_reason *out);
 
-/** The index has `from`. `hidden` is an attribute that its function has read and `from` lacks, or empty. */
+/** The index has `from`. */
 bool pl_item_mistake_in_inputs(const struct pl_table *table, const struct pl_index *index,
-                               struct pl_item item, const char *hidden, struct pl_reason *out);
+                               struct pl_item item, struct pl_reason *out);
 
 /** The index's function has returned an entry with all keys. */
 void pl_item_mistake_note_entry(const struct pl_index *index);

@@ -85,7 +85,7 @@ bool pl_migrate_is_raw(const struct pl_table_script *module, struct pl_bytes nam
     return false;
 }
 
-/* `cause` is the text of `error`. A reload's trial asks whether that is an error of the edition. */
+/* `cause` is the text of `error`. A reload's trial asks whether that is the error of a rule. */
 static int reject_for_error(struct run *run, const char *cause, const struct pl_reason *error)
 {
     bool is_of_edition = pl_edition_has_raised(error);

@@ -2,7 +2,6 @@
 #include "engine/execute/read.h"
 
 #include "engine/execute/admission.h"
-#include "engine/execute/item_mistakes.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
 #include "engine/records/front.h"
@@ -33,13 +32,18 @@ static int get_overlaid(struct pl_read_context *context, struct pl_bytes key, st
     return rc != 0 || pl_run_budget_spend(overlay->budget, record->len) ? rc : PL_EOVERLOAD;
 }
 
+static inline int get_record(struct pl_read_context *context, struct pl_bytes key, struct pl_bytes *record)
+{
+    return context->overlay == NULL ? pl_snapshot_get(context->snapshot, key, record)
+                                    : get_overlaid(context, key, record);
+}
+
 /* PL_ENOTFOUND when there is no such item. `read_set` may be NULL. */
 static int look_up(struct pl_read_context *context, const struct pl_place *place,
                    struct pl_read_set *read_set, struct pl_item *out)
 {
     struct pl_bytes record;
-    int rc = context->overlay == NULL ? pl_snapshot_get(context->snapshot, place->key, &record)
-                                      : get_overlaid(context, place->key, &record);
+    int rc = get_record(context, place->key, &record);
 
     if (rc == 0 && !pl_record_find(record, place->full, out))
         rc = PL_ENOTFOUND;
@@ -87,53 +91,8 @@ int pl_read_fetched(struct pl_operation *get, struct pl_item item)
 static bool filters_computed(const struct pl_operation *op)
 {
     return op->plan.filter != NULL && op->plan.index != NULL &&
-           op->plan.index->projection == PL_PROJECT_FUNCTION && !op->plan.walk.fetches_item;
-}
-
-/* True if the filter has an attribute that is still unknown after this entry. */
-static bool note_filtered(const struct pl_operation *op, struct pl_item entry)
-{
-    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
-    bool has_unknown = false;
-    struct pl_value unused;
-
-    for (uint32_t i = 0; i < paths.count; i++) {
-        struct pl_bytes name = paths.paths[i]->steps[0].name;
-
-        if (pl_name_filter_has(&op->plan.index->filtered_names, name))
-            continue;
-        if (pl_item_find(entry, name, &unused))
-            (void)pl_name_filter_add(&op->plan.index->filtered_names, name);
-        else
-            has_unknown = true;
-    }
-    return has_unknown;
-}
-
-/* Warns once of each name that no entry has had so far. A direct run has no log, so it leaves that read to a worker. */
-static int warn_of_filter(const struct pl_read_context *context, const struct pl_operation *op)
-{
-    const struct pl_index *index = op->plan.index;
-    struct pl_path_list paths;
-
-    if (op->reply.scanned == 0)
-        return 0;
-    paths = pl_condition_paths(op->plan.filter);
-    for (uint32_t i = 0; i < paths.count; i++) {
-        struct pl_bytes name = paths.paths[i]->steps[0].name;
-
-        if (pl_name_filter_has(&index->filtered_names, name))
-            continue;
-        if (context->overlay != NULL)
-            return PL_EOVERLOAD;
-        if (pl_name_filter_add(&index->filtered_names, name))
-            pl_log(context->logger, PL_LOG_WARN, "a filter names an attribute that an index lacks",
-                   "index %.*s/%.*s: no entry that was read has %.*s, and a filter does not see the items: "
-                   "check that project returns it",
-                   (int)op->plan.table->name.len, op->plan.table->name.data, (int)index->name.len,
-                   index->name.data, (int)pl_bytes_shortened(name, PL_KEY_ATTRIBUTE_NAME_MAX).len, name.data);
-    }
-    return 0;
+           op->plan.index->projection == PL_PROJECT_FUNCTION &&
+           (!op->plan.walk.fetches_item || op->asked.walk.filters_entries);
 }
 
 /* ---- one row of a walk ------------------------------------------------------------------------------ */
@@ -148,10 +107,11 @@ struct walk {
     uint64_t size_bytes; /* evaluated so far, before the filter */
     uint64_t page_bytes; /* the same, plus the items that were fetched: this is what a page's limit counts */
     uint64_t fetched_halves;
-    uint64_t filter_cost; /* since the last look at the clock */
-    uint64_t deadline_ns; /* 0: there was no such look */
-    bool full;            /* the page is */
-    bool doubts_filter;   /* see note_filtered() */
+    uint64_t filter_cost;        /* since the last look at the clock */
+    uint64_t deadline_ns;        /* 0: there was no such look */
+    bool full;                   /* the page is */
+    bool checks_filter;          /* see check_filter() */
+    struct pl_bytes key, record; /* of the entry that is being visited */
 };
 
 enum { GO_ON = 0, STOP = 1 };
@@ -184,6 +144,53 @@ static int fetch_item(struct walk *walk, struct pl_item entry, struct pl_item *o
                                  &place);
 
     return rc != 0 ? rc : look_up(walk->context, &place, op->plan.read_set, out);
+}
+
+/* The first attribute of the filter that `entry` lacks and `item` has. With no item, the first that it lacks. */
+static const struct pl_bytes *find_unseen(const struct pl_operation *op, struct pl_item entry,
+                                          const struct pl_item *item)
+{
+    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
+    struct pl_value value;
+
+    for (uint32_t i = 0; i < paths.count; i++) {
+        const struct pl_bytes *name = &paths.paths[i]->steps[0].name;
+
+        if (!pl_item_find(entry, *name, &value) &&
+            (item == NULL || (pl_item_find(*item, *name, &value) &&
+                              (value.type != PL_TYPE_NULL ||
+                               !pl_declared_types_is_optional(op->plan.table->attributes, *name)))))
+            return name;
+    }
+    return NULL;
+}
+
+/* A filter would take an attribute that the function has not returned for absent, and so pass what it should hide. */
+static int check_filter(struct walk *walk, struct pl_item entry)
+{
+    struct pl_operation *op = walk->op;
+    const struct pl_bytes *name = NULL;
+    struct pl_bytes newest;
+    struct pl_place place;
+    struct pl_item item;
+    int rc;
+
+    if (find_unseen(op, entry, NULL) == NULL)
+        return 0;
+    rc = pl_read_locate_item(op->plan.table, walk->space.partition_count, entry, &walk->context->scratch,
+                             &place);
+    if (rc == 0)
+        rc = look_up(walk->context, &place, NULL, &item);
+    if (rc == 0 && (name = find_unseen(op, entry, &item)) != NULL)
+        rc = get_record(walk->context, walk->key, &newest); /* the item may be newer than the walk */
+    if (rc != 0 || name == NULL || !pl_bytes_equal(newest, walk->record))
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    return pl_operation_refuse(
+        op, PL_EINVALID,
+        "the filter tests %.*s, which an item has, but its entry in the index %.*s lacks: "
+        "return that attribute from project",
+        (int)pl_bytes_shortened(*name, PL_KEY_ATTRIBUTE_NAME_MAX).len, name->data,
+        (int)op->plan.index->name.len, op->plan.index->name.data);
 }
 
 static void add_key_attributes(struct pl_builder *b, const struct pl_key_attribute *attributes,
@@ -276,8 +283,8 @@ static int visit(struct walk *walk, struct pl_item entry)
         walk->fetched_halves += pl_capacity_read(item.size_bytes, op->asked.consistent);
     }
     op->reply.scanned++;
-    if (walk->doubts_filter)
-        walk->doubts_filter = note_filtered(op, entry);
+    if (walk->checks_filter && (rc = check_filter(walk, entry)) != 0)
+        return rc;
     walk->size_bytes += entry.size_bytes;
     walk->page_bytes += walk->plan->fetches_item ? item.size_bytes : entry.size_bytes;
     if (op->plan.filter == NULL ||
@@ -377,6 +384,8 @@ static inline int visit_record(struct walk *walk, struct pl_bytes key, struct pl
 {
     struct pl_item item;
 
+    walk->key = key;
+    walk->record = record;
     if (!pl_record_read_single(record, &item))
         return visit_bucket(walk, record);
     return visit_tail(walk, pl_bytes(key.data + prefix_len, key.len - prefix_len), item);
@@ -705,6 +714,8 @@ static int scan_record(struct walk *walk, struct pl_bytes key, struct pl_bytes r
     bool at_start = pl_bytes_equal(key, start->key);
     int rc = pl_record_open(record, &cursor);
 
+    walk->key = key;
+    walk->record = record;
     while (rc == GO_ON && pl_record_next(&cursor, &entry)) {
         if (at_start && (!cursor.bucket || pl_bytes_compare(entry.full_key, start->full) <= 0))
             continue;
@@ -849,15 +860,13 @@ static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
     int rc;
 
     walk.space = pl_read_keyspace(op, context->partition_count);
-    walk.doubts_filter = filters_computed(op);
+    walk.checks_filter = filters_computed(op);
     walk.page_bytes = op->asked.walk.page_bytes;
     if (op->name == PL_OP_SCAN)
         rc = scan(&walk);
     else
         rc = op->plan.read_set == NULL ? query(&walk, NULL) : query_in_transaction(&walk);
     op->reply.page_bytes = (uint32_t)walk.page_bytes;
-    if (rc == 0 && walk.doubts_filter)
-        rc = warn_of_filter(context, op);
     return rc != 0 ? rc : charge(&walk);
 }
 

@@ -3,7 +3,6 @@
 #define PL_ENGINE_EXECUTE_READ_H
 
 #include "base/clock.h"
-#include "base/logger.h"
 #include "engine/records/inflight.h"
 #include "engine/script/sandbox/run_budget.h"
 #include "model/operation.h"
@@ -27,7 +26,6 @@ struct pl_read_context {
     struct pl_clock clock;   /* read only for provisioned tables and costly filters */
     struct pl_arena scratch; /* a row's projection; emptied for each row */
     struct pl_buf row_bytes;
-    const struct pl_logger *logger;       /* for likely mistakes in filters; may be NULL */
     struct pl_deferred_charges *deferred; /* NULL: reads are charged at once (admission.h) */
 };
 

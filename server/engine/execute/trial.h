@@ -35,7 +35,7 @@ struct pl_trial {
     const struct pl_table *before, *after;
     struct pl_migration_trial migration;
     uint32_t tried;
-    struct pl_trial_finding edition_errors; /* a `project` has raised an error that only the edition has */
+    struct pl_trial_finding edition_errors; /* a `project` has raised the error of a rule */
     struct pl_index_trial *indexes;         /* for each index of `after` */
     struct pl_type_trial *types;            /* for each of its declared attributes */
 

@@ -12,6 +12,7 @@
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_record.h"
 #include "engine/script/values/bind_refusal.h"
+#include "engine/script/values/bind_stored.h"
 #include "engine/script/values/bind_value.h"
 #include "model/signature.h"
 
@@ -31,7 +32,7 @@ struct call {
     const struct pl_value *args;
     const char *writer;        /* of before_write */
     bool allows_list, is_list; /* of a projection */
-    struct pl_hidden_reads *hidden;
+    uint32_t index;            /* its position in the table */
 
     struct pl_script_batch *batch; /* of a trigger */
     int filter;                    /* its filter, or LUA_NOREF */
@@ -40,9 +41,6 @@ struct call {
     struct pl_declared_types declared_args;
     const struct pl_signature *signature; /* NULL: the routine has none */
     struct pl_signature_check check;      /* for that signature */
-    const struct pl_routine *procedure;   /* for the position in warnings */
-    bool has_strict_args;                 /* they are declared, in the edition */
-    bool has_advised_args;                /* they are declared, in a module without it */
     struct pl_db *db;                     /* a routine's first argument */
 
     struct pl_arena *arena;
@@ -63,7 +61,7 @@ static int run_closure(struct call *call, lua_CFunction body)
     const char *outer_writer = program->writer;
     int rc;
 
-    program->rules = (struct pl_rules){ .module = definition->module.has_edition ? &definition->file : NULL };
+    program->rules = (struct pl_rules){ .module = &definition->file };
     program->writer = call->writer;
     program->log = call->functions->log;
     rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
@@ -153,12 +151,16 @@ static void push_http(lua_State *L, const struct call *call, const struct pl_scr
 
 static void push_item(lua_State *L, const struct call *call, const struct pl_item *item)
 {
-    if (item == NULL)
+    const struct pl_table *table = call->functions->module->table;
+
+    if (item == NULL) {
         lua_pushnil(L);
-    else if (call->functions->definition != NULL)
+    } else if (call->functions->definition != NULL) {
         pl_item_push_copy(L, *item);
-    else
-        pl_item_push(L, call->functions->loan, item);
+        pl_stored_adapt(L, table, *item);
+    } else {
+        pl_item_push(L, call->functions->loan, table, item);
+    }
 }
 
 /* The function has returned, so only the line at which it begins is known. */
@@ -379,12 +381,15 @@ static bool is_list(lua_State *L, int index)
 static int project_body(lua_State *L)
 {
     struct call *call = lua_touserdata(L, 1);
+    const struct pl_table *table = call->functions->module->table;
 
+    if (table->indexes[call->index].input_count > 0) {
+        pl_edition_rules(L)->table = table;
+        pl_edition_rules(L)->index = &table->indexes[call->index];
+    }
     lua_settop(L, 0);
     push_function(L, call, call->function);
     push_item(L, call, call->new);
-    if (call->hidden != NULL && call->functions->definition == NULL)
-        pl_item_view_test(L, -1)->hidden = call->hidden;
     lua_call(L, 1, 1);
     if (!lua_toboolean(L, 1))
         call->same = true;
@@ -398,14 +403,13 @@ static int project_body(lua_State *L)
 }
 
 int pl_functions_project(const struct pl_functions *functions, uint32_t i, bool allows_list,
-                         const struct pl_item *item, struct pl_hidden_reads *hidden, struct pl_arena *arena,
-                         struct pl_buf *buf, struct pl_item *out, enum pl_projected *kind,
-                         struct pl_reason *why)
+                         const struct pl_item *item, struct pl_arena *arena, struct pl_buf *buf,
+                         struct pl_item *out, enum pl_projected *kind, struct pl_reason *why)
 {
     struct call call = { .functions = functions,
                          .what = "project",
                          .allows_list = allows_list,
-                         .hidden = hidden,
+                         .index = i,
                          .function = i < functions->project_count ? functions->projects[i] : LUA_NOREF,
                          .new = item,
                          .arena = arena,
@@ -696,24 +700,18 @@ static void take_result(lua_State *L, struct call *call)
                              push_position(L, call), call->what, pl_reason_text(&why, rc));
 }
 
-/* The arguments have been checked. Only one that is not declared can be a misspelling, and then this returns true. */
-static bool push_arguments(lua_State *L, const struct call *call)
+/* The arguments have been checked. */
+static void push_arguments(lua_State *L, const struct call *call)
 {
     struct pl_declared_types types = call->declared_args;
     struct pl_item args = call->routine->args;
-    bool may_be_misspelt = types.all == NULL;
     struct pl_value value;
     struct pl_bytes name;
 
     pl_item_push_copy(L, args);
     while (types.all != NULL && pl_attribute_take(&args.bytes, &name, &value)) {
-        const struct pl_declared_type *declared = pl_declared_types_find(types, name);
-
         pl_sandbox_charge(L, types.count);
-        may_be_misspelt |= declared == NULL;
-        if (declared == NULL && call->has_advised_args)
-            pl_signature_note_argument(&call->check, name);
-        if (declared == NULL || declared->type == value.type)
+        if (pl_declared_types_find(types, name)->type == value.type)
             continue;
         lua_pushlstring(L, name.data, name.len);
         if (value.type == PL_TYPE_NULL) {
@@ -724,20 +722,16 @@ static bool push_arguments(lua_State *L, const struct call *call)
         }
         lua_rawset(L, -3);
     }
-    if (may_be_misspelt)
-        pl_spelling_watch_arguments(L);
-    return may_be_misspelt;
+    pl_spelling_watch_arguments(L);
 }
 
 /* The arguments are on top of the stack. */
-static void watch_undeclared_reads(lua_State *L, const struct call *call, bool has_undeclared)
+static void watch_undeclared_reads(lua_State *L, const struct call *call)
 {
     struct pl_rules *rules = pl_edition_rules(L);
 
     rules->args = &call->declared_args;
     rules->args_table = lua_topointer(L, -1);
-    rules->has_undeclared_args = has_undeclared;
-    pl_spelling_watch_arguments(L);
     if (call->signature != NULL && call->signature->refines_args)
         pl_spelling_watch_nested_arguments(L, &call->signature->args);
 }
@@ -754,10 +748,9 @@ static int routine_body(lua_State *L)
         push_http(L, call, http);
         lua_pushinteger(L, call->routine->due_s);
     } else {
-        bool has_undeclared = push_arguments(L, call);
-
-        if (call->has_strict_args || call->has_advised_args)
-            watch_undeclared_reads(L, call, has_undeclared);
+        push_arguments(L, call);
+        if (call->declared_args.all != NULL)
+            watch_undeclared_reads(L, call);
     }
     lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
     /* A procedure that returns nil, as from a get that found nothing, has a result. */
@@ -773,19 +766,6 @@ static int routine_body(lua_State *L)
     else
         take_outcome(L, call);
     return 0;
-}
-
-static void warn_of_undeclared(const struct pl_signature_check *check, bool is_result, const char *message)
-{
-    const struct call *call = pl_container_of(check, struct call, check);
-    struct pl_reason text;
-
-    pl_reason_set(&text, 0, "%s:%u: %s", call->procedure->file, call->procedure->line, message);
-    if (is_result)
-        pl_script_log_each_once(call->functions->log, "a result has an undeclared field", pl_str("Lua"),
-                                text.text);
-    else if (call->has_advised_args)
-        pl_edition_log_advice(call->functions->log, text.text);
 }
 
 static int run_with_signature(struct call *call, const struct pl_routine *routine)
@@ -824,12 +804,6 @@ static int refuse_undeclared_args(const struct pl_routine *routine, struct pl_it
     return 0;
 }
 
-static bool has_edition(struct pl_sandbox *sandbox, const struct pl_routine *routine)
-{
-    return routine->definition != NULL ? routine->definition->module.has_edition
-                                       : pl_sandbox_rules(sandbox)->module != NULL;
-}
-
 int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
@@ -845,25 +819,16 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          .routine = arguments,
                          .declared_args = routine->args,
                          .signature = routine->signature,
-                         .procedure = routine,
                          .db = db,
                          .why = why };
 
-    if (routine->args.all != NULL) {
-        call.has_strict_args = has_edition(sandbox, routine);
-        call.has_advised_args = !call.has_strict_args && routine->definition == NULL;
-    }
     if (routine->signature != NULL)
-        call.check = (struct pl_signature_check){ .procedure = routine->name,
-                                                  .is_strict = call.has_strict_args,
-                                                  .arena = arguments->arena,
-                                                  .why = why,
-                                                  .undeclared = &routine->signature->undeclared,
-                                                  .warn = warn_of_undeclared };
+        call.check =
+            (struct pl_signature_check){ .procedure = routine->name, .arena = arguments->arena, .why = why };
     arguments->has_wrong_args =
         routine->args.count > 0 &&
         pl_declared_types_check_args(routine->args, pl_str(routine->name), arguments->args, why) != 0;
-    if (call.has_strict_args && !arguments->has_wrong_args)
+    if (routine->args.all != NULL && !arguments->has_wrong_args)
         arguments->has_wrong_args = refuse_undeclared_args(routine, arguments->args, why) != 0;
     if (arguments->has_wrong_args)
         return PL_EINVALID;

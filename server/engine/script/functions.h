@@ -10,6 +10,7 @@
 
 #include <lua.h>
 
+struct pl_module;
 struct pl_sandbox;
 struct pl_script_log;
 
@@ -20,14 +21,15 @@ struct pl_script_log;
  */
 struct pl_functions {
     const struct pl_program_definition *definition;
-    struct pl_sandbox *sandbox; /* the sandbox with the limits */
-    struct pl_loan *loan;       /* makes items invalid when the call ends (loan.h) */
-    struct pl_script_log *log;  /* for tracebacks and warnings; may be NULL */
-    const char *file;           /* named in sentences */
-    int before_write;           /* LUA_NOREF: there is none */
-    int *conditions;            /* in the order of pl_table.conditions */
-    int *projects;              /* in the order of pl_table.indexes */
-    int *runs;                  /* in the order of pl_table.triggers */
+    const struct pl_module *module; /* of the table. NULL for a procedure or job */
+    struct pl_sandbox *sandbox;     /* the sandbox with the limits */
+    struct pl_loan *loan;           /* makes items invalid when the call ends (loan.h) */
+    struct pl_script_log *log;      /* for tracebacks and warnings; may be NULL */
+    const char *file;               /* named in sentences */
+    int before_write;               /* LUA_NOREF: there is none */
+    int *conditions;                /* in the order of pl_table.conditions */
+    int *projects;                  /* in the order of pl_table.indexes */
+    int *runs;                      /* in the order of pl_table.triggers */
     int *filters;
     uint32_t condition_count;
     uint32_t project_count;
@@ -56,8 +58,6 @@ struct pl_write_context {
     const char *writer;     /* the result of perilune.writer() */
     bool has_called_refuse; /* out */
 };
-
-struct pl_hidden_reads;
 
 /** What a `project` function has returned. The numbers are stored in locks. */
 enum pl_projected {
@@ -118,9 +118,8 @@ int pl_functions_condition(const struct pl_functions *functions, uint32_t i, con
                            const struct pl_item *new, const struct pl_value *args, bool *holds,
                            struct pl_reason *why);
 int pl_functions_project(const struct pl_functions *functions, uint32_t i, bool allows_list,
-                         const struct pl_item *item, struct pl_hidden_reads *hidden, struct pl_arena *arena,
-                         struct pl_buf *buf, struct pl_item *out, enum pl_projected *kind,
-                         struct pl_reason *why);
+                         const struct pl_item *item, struct pl_arena *arena, struct pl_buf *buf,
+                         struct pl_item *out, enum pl_projected *kind, struct pl_reason *why);
 /** `function` is a reference from pl_module.migrations. */
 int pl_functions_migrate(const struct pl_functions *functions, int function, const struct pl_item *item,
                          struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,

@@ -110,6 +110,7 @@ static int run_module(struct pl_table_script *table, struct pl_reason *why)
     if (rc != 0 || module->table == NULL)
         return rc;
     table->functions = (struct pl_functions){ .definition = table->definition,
+                                              .module = module,
                                               .sandbox = sandbox,
                                               .log = table->script->log,
                                               .loan = pl_sandbox_loan(sandbox),
@@ -436,24 +437,6 @@ bool pl_script_module(const struct pl_script *script, uint32_t i, struct pl_scri
     return true;
 }
 
-bool pl_script_has_edition(struct pl_script *script, struct pl_bytes table)
-{
-    const struct pl_table_script *found = script == NULL ? NULL : pl_script_table(script, table);
-
-    return found != NULL && found->module.has_edition;
-}
-
-bool pl_script_procedure_has_edition(const struct pl_script *script, struct pl_bytes name)
-{
-    const struct pl_routine *routine =
-        script == NULL ? NULL : pl_script_find_routine(script, PL_ROUTINE_PROCEDURE, name);
-
-    if (routine == NULL)
-        return false;
-    return routine->definition != NULL ? routine->definition->module.has_edition
-                                       : script->tables[routine->module_index].module.has_edition;
-}
-
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table)
 {
     return table->module.table;
@@ -533,9 +516,7 @@ static int enter(struct pl_table_script *table, struct pl_reason *why)
     if (rc != 0 || table->definition != NULL)
         return rc;
     pl_variables_enter(table->script->variables, table->file);
-    *pl_sandbox_rules(table->script->sandbox) = table->module.has_edition
-                                                    ? (struct pl_rules){ .module = table->file }
-                                                    : (struct pl_rules){ .advised = table->file };
+    *pl_sandbox_rules(table->script->sandbox) = (struct pl_rules){ .module = table->file };
     return 0;
 }
 
@@ -591,25 +572,22 @@ int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes nam
 }
 
 int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
-                      struct pl_hidden_reads *hidden, struct pl_arena *arena, struct pl_buf *buf,
-                      struct pl_item *out, enum pl_projected *kind, struct pl_reason *why)
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
+                      enum pl_projected *kind, struct pl_reason *why)
 {
-    bool is_strict = table->module.has_edition && table->definition == NULL;
     struct pl_reason error;
     int rc = enter(table, why);
 
     if (rc != 0)
         return rc;
     error.text[0] = '\0';
-    if (is_strict)
+    if (table->definition == NULL)
         pl_sandbox_rules(table->script->sandbox)->project_error = &error;
-    else if (table->definition == NULL)
-        pl_sandbox_rules(table->script->sandbox)->advises_project = true;
-    rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, hidden,
-                              arena, buf, out, kind, why);
-    if (is_strict)
+    rc = pl_functions_project(&table->functions, i, table->module.table->indexes[i].global, item, arena, buf,
+                              out, kind, why);
+    if (table->definition == NULL)
         pl_sandbox_rules(table->script->sandbox)->project_error = NULL;
-    /* If the function could catch this error, adding the edition would change its entries in silence. */
+    /* If the function could catch this error, its entries would be wrong in silence. */
     if (error.text[0] != '\0' && rc != PL_ENOMEM) {
         pl_script_redact(table->script, &error);
         rc = pl_reason_set(why, PL_ESCRIPT, "%s", error.text);

@@ -104,11 +104,11 @@ int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes nam
 
 /**
  * indexes[i].project(item), `i` counting pl_table.indexes. `*kind` says what `out` is. Only the function of a global index
- * may return a list. PL_EINVALID: the list is far beyond the limits of an index. `hidden` (bind_item.h) may be NULL.
+ * may return a list. PL_EINVALID: the list is far beyond the limits of an index.
  */
 int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
-                      struct pl_hidden_reads *hidden, struct pl_arena *arena, struct pl_buf *buf,
-                      struct pl_item *out, enum pl_projected *kind, struct pl_reason *why);
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out,
+                      enum pl_projected *kind, struct pl_reason *why);
 
 /** run(item) of the migration `name`. When it returns nothing or the item itself, `*is_kept` is true. A refusal is PL_ESCRIPT too. */
 int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *item,

@@ -16,9 +16,4 @@ struct pl_script_module {
 /** The module of top-level file `i`. False after the last. */
 bool pl_script_module(const struct pl_script *script, uint32_t i, struct pl_script_module *out);
 
-/** True if `script`, which may be NULL, defines this table in the edition (edition.h). */
-bool pl_script_has_edition(struct pl_script *script, struct pl_bytes table);
-/** The same for a procedure. */
-bool pl_script_procedure_has_edition(const struct pl_script *script, struct pl_bytes name);
-
 #endif

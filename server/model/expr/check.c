@@ -275,6 +275,18 @@ static int check_between(struct pl_expr_parser *p, struct pl_expr_node *node)
     return 0;
 }
 
+/* DynamoDB compares with the list as a whole. Whoever may write literals gets an error instead of no match. */
+static int check_in(struct pl_expr_parser *p, const struct pl_expr_node *node)
+{
+    enum { COLLECTIONS = 1u << PL_TYPE_L | 1u << PL_TYPE_SS | 1u << PL_TYPE_NS | 1u << PL_TYPE_BS };
+
+    if (!p->params->literals || node->child_count != 2 ||
+        (COLLECTIONS & 1u << constant_type(node->children[1])) == 0)
+        return 0;
+    return pl_expr_parser_fail(p, "IN does not look inside a list or set: write contains(:list, Name). To "
+                                  "compare with the whole list, write Name = :list");
+}
+
 static int check_type(struct pl_expr_parser *p, struct pl_expr_node *node)
 {
     switch (node->kind) {
@@ -287,6 +299,8 @@ static int check_type(struct pl_expr_parser *p, struct pl_expr_node *node)
         return check_types(p, node, ORDERED);
     case PL_EXPR_NODE_BETWEEN:
         return check_between(p, node);
+    case PL_EXPR_NODE_IN:
+        return check_in(p, node);
     case PL_EXPR_NODE_ADD:
     case PL_EXPR_NODE_SUBTRACT:
         return check_types(p, node, 1u << PL_TYPE_N);

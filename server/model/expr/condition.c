@@ -17,6 +17,15 @@ static uint32_t count_operands(const struct pl_expr_node *node)
     return count;
 }
 
+/* A mistake shows only until the placeholders are replaced, but DynamoDB's own errors come first. */
+static int check(struct pl_expr_parser *p, struct pl_expr_node *root)
+{
+    bool has_mistake = p->params->literals && pl_expr_find_mistake(root, &p->problem) != 0;
+    int rc = pl_expr_check_condition(p, root);
+
+    return rc == 0 && has_mistake ? pl_expr_parser_fail(p, "%s", p->problem.text) : rc;
+}
+
 int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, struct pl_bytes text,
                        struct pl_condition **out, struct pl_reason *why)
 {
@@ -32,7 +41,7 @@ int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, st
         rc = pl_expr_parser_conclude(&p);
     }
     if (rc == 0)
-        rc = pl_expr_check_condition(&p, condition->root);
+        rc = check(&p, condition->root);
     pl_expr_parser_deinit(&p);
     if (rc != 0)
         return rc;

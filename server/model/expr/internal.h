@@ -184,6 +184,9 @@ struct pl_expr_node *pl_expr_parser_close_brackets(struct pl_expr_parser *p, str
 /** A whole condition, up to the end of the text. */
 struct pl_expr_node *pl_expr_parser_condition(struct pl_expr_parser *p);
 
+/** 0, or PL_CONDITION_MISTAKE (mistakes.h) for a condition whose placeholders still stand as they were written. */
+int pl_expr_find_mistake(const struct pl_expr_node *node, struct pl_reason *out);
+
 /* check.c: placeholders are replaced, and operands fit their operators. */
 int pl_expr_check_condition(struct pl_expr_parser *p, struct pl_expr_node *node);
 int pl_expr_check_update_operands(struct pl_expr_parser *p, struct pl_expr_node *node);

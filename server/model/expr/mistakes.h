@@ -6,17 +6,18 @@
 #include "base/error.h"
 
 enum {
-    PL_CONDITION_NAME_AS_VALUE = 1,
-    PL_CONDITION_CONSTANT, /* a comparison names no attribute, as in `"Status" <> "open"`. It may be intended, as in `1 = 1` */
+    PL_CONDITION_MISTAKE = 1,
+    PL_CONDITION_CONSTANT, /* a comparison names no attribute. It may be intended, as in `:role = "admin"` */
 };
 
 /**
- * Looks for a condition that is valid, but does not mean what it seems to: in `Closed <> nil` and `Done = True`, the right side is
- * the name of an attribute. With `is_strict`, any bare name in the place of a value counts, and so does `<> null`.
+ * Looks for a condition that is valid in DynamoDB's grammar, but does not mean what it seems to: a bare name in the place of a
+ * value, as in `Closed <> nil`, a name in quotes, as in `"Status" <> :s`, and `<> null`. pl_condition_parse() refuses these
+ * wherever a text may have literals. This function is for callers that know the line of the text.
  *
- * `text` may have literals. Returns one of the kinds above with a message in `out` that shows the cure, or else 0 or PL_ENOMEM. A
- * text with a syntax error gives 0.
+ * Returns one of the kinds above with a message in `out` that shows the cure, or else 0 or PL_ENOMEM. A text with a syntax error
+ * gives 0.
  */
-int pl_condition_find_mistake(struct pl_bytes text, bool is_strict, struct pl_reason *out);
+int pl_condition_find_mistake(struct pl_bytes text, struct pl_reason *out);
 
 #endif

@@ -556,6 +556,7 @@ static int run_request(void *state, struct pl_operation *request, struct pl_call
     int rc;
 
     runner->paused_ms = 0;
+    runner->features |= request->features;
     rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
     request->reply.rc = rc;
     if (runner->executor->excused_ns >= PL_MS_NS) {
@@ -628,6 +629,13 @@ static uint64_t choose_seed(struct pl_runner *runner)
            (runner->options.is_live && runner->options.conflicts == 0 ? 0 : ++runner->run_count);
 }
 
+static const struct pl_tables *newest_tables(void *state)
+{
+    struct pl_runner *runner = state;
+
+    return runner->executor->tables(runner->executor);
+}
+
 struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options)
 {
     struct pl_executor *executor = runner->executor;
@@ -636,6 +644,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = runner->has_scan = false;
     runner->has_unvalidated = runner->awaits_upgrade = false;
     runner->failure = 0;
+    runner->features = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     executor->migration_wait_ns = executor->excused_ns = executor->suspended_ns = 0;
     runner->unvalidated.text[0] = '\0';
@@ -650,6 +659,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     return (struct pl_db_callbacks){ .run = run_request,
                                      .refused = fail_run,
                                      .failed = note_error,
+                                     .tables = newest_tables,
                                      .state = runner,
                                      .aborted = &runner->aborted,
                                      .paused_ms = &runner->paused_ms };
@@ -734,6 +744,7 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
                                 .claim = end_claim(runner),
                                 .history = history_of(runner) };
 
+    op->features |= runner->features;
     op->plan.commit = &commit;
     op->children = runner->buffer.writes;
     op->child_count = runner->buffer.count;
@@ -793,6 +804,7 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
         if (commit->details.data == NULL)
             return PL_ENOMEM;
     }
+    op->features |= runner->features;
     op->children = pl_arena_alloc(&op->arena, buffer->count * sizeof *op->children);
     if (commit->reads.data == NULL || commit->message == NULL || op->children == NULL)
         return PL_ENOMEM;

@@ -69,6 +69,7 @@ struct pl_runner {
     bool aborted;                    /* the function must end at once */
     uint64_t claimed_tables;         /* by this exclusive run (engine/execute/commit.h) */
     uint64_t awaited_tables;         /* those of them whose earlier writes are all applied */
+    pl_feature_set features;         /* that its requests have asked for */
     int failure;                     /* makes the run fail, whatever the function does */
     uint32_t paused_ms;              /* of the current request */
     struct pl_read_ahead ahead;

@@ -22,7 +22,6 @@ int pl_router_new(const struct pl_router_options *options, struct pl_router **ou
     router->options = *options;
     router->read_context.partition_count = options->partition_count;
     router->read_context.clock = options->clock;
-    router->read_context.logger = options->logger;
     router->hot_keys = pl_hot_keys_new(options->hot_keys, &options->clock);
     if (router->hot_keys == NULL) {
         free(router);

@@ -51,7 +51,7 @@ static bool is_one_of(struct pl_bytes word, const char *const *words)
 static void push_fields(lua_State *L)
 {
     if (lua_gettop(L) == 1) {
-        pl_contents_warn_misspelled(L, OPTIONS, fields);
+        pl_contents_refuse_misspelled(L, OPTIONS, fields);
         pl_contents_inherit(L, OPTIONS, fields);
     }
     if (lua_gettop(L) != 1 || !lua_istable(L, OPTIONS))

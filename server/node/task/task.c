@@ -122,6 +122,13 @@ static bool has_left_uncaught(const struct pl_task *task, int rc, const struct p
            pl_bytes_has_prefix(pl_str(why->text), pl_str(task->raised.text));
 }
 
+static const struct pl_tables *newest_tables(void *state)
+{
+    struct pl_task *task = state;
+
+    return task->options.executor->tables(task->options.executor);
+}
+
 static bool is_cancelled(void *task)
 {
     return pl_task_check(task) != 0;
@@ -143,6 +150,7 @@ void pl_task_init(struct pl_task *task, const struct pl_task_options *options)
                 .refused = refuse_run,
                 .failed = note_error,
                 .call_failed = offer_error,
+                .tables = newest_tables,
                 .state = task,
                 .aborted = &task->aborted },
         .http = { .push = pl_bind_http_push, .state = task },

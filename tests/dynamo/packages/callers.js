@@ -12,7 +12,7 @@ import { folderWith } from "../lib/local.js";
 import { PYTHON, PYTHON_ENV } from "../lib/packages.js";
 
 /** A call counts in one item, and is refused while another item exists. In a ring, the two are often in different groups. */
-export const scripts = folderWith({ "counts.lua": `return { edition = 2027, table = "Counts", partition_key = "Id:S", procedures = {
+export const scripts = folderWith({ "counts.lua": `return { table = "Counts", partition_key = "Id:S", procedures = {
   add = function(db, args)
     if db:get("Counts", { Id = "closed " .. args.id }) then perilune.refuse { code = "closed", message = "it is closed" } end
     db:update("Counts", { Id = args.id }, { add = { N = 1 } })

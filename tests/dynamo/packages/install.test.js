@@ -44,7 +44,7 @@ describe("the installed packages", () => {
   });
 
   it("make a wrong name, argument or use of a result a compile error", async () => {
-    const scripts = folderWith({ "rooms.lua": `return { edition = 2027, procedures = { plain = function() end, hold = {
+    const scripts = folderWith({ "rooms.lua": `return { procedures = { plain = function() end, hold = {
       args = { kind = { type = "S", one_of = { "hold", "firm" } }, weeks = "N?", tags = "SS?", photo = "B?" },
       result = { type = "L", of = { type = "M", fields = { Id = "S", Seats = "NS" } } }, run = function() return {} end } } }` });
     const wrong = ['db.call("none");', 'db.call("hold");', 'db.call("hold", { kind: "soft" });', 'db.read("hold", { kind, week: 1 });',

@@ -17,7 +17,7 @@ const ROUNDS = Number(process.env.PL_ROUNDS ?? 3), PARTITIONS = 8, NAMES = ["n1"
 
 const moduleOf = (version) => `-- version ${version}
 local function count(db, id) return (db:get("Counts", { Id = id }) or { N = 0 }).N end
-return { edition = 2027, table = "Counts", partition_key = "Id:S", procedures = {
+return { table = "Counts", partition_key = "Id:S", procedures = {
   add = function(db, args)
     local own = args.name .. args.caller
     for _, id in ipairs { own, args.name .. " team " .. args.caller % 4 } do db:update("Counts", { Id = id }, { add = { N = 1 } }) end

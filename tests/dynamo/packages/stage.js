@@ -8,7 +8,7 @@ import { startNode } from "../lib/server.js";
 
 export const scripts = folderWith({ "things.lua": `
 local function count(db, args) return (db:get("Things", { Id = args.id }) or { N = 0 }).N end
-return { edition = 2027, table = "Things", partition_key = "Id:S", procedures = {
+return { table = "Things", partition_key = "Id:S", procedures = {
   count = count,
   add = function(db, args) db:put("Things", { Id = args.id, N = count(db, args) + 1 }) return count(db, args) end,
   even = function(db, args)

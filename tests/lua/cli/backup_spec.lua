@@ -7,7 +7,7 @@ local server = require "server"
 local wire = require "wire"
 local workbench = require "workbench"
 
-local CHAT = require "plain_chat"
+local CHAT = "examples/chat"
 local at
 
 local function fill(count, value)

@@ -11,6 +11,7 @@ local transport = require "perilune.client.transport"
 local CLOSE, UNKNOWN = mock.CLOSE, "UnknownOutcomeException"
 local NOT_LEADER = "ERR NotLeaderException - nobody leads\n"
 local UNSURE = "ERR InternalServerError the write may or may not have happened\n"
+local RETURN = { on_failure = "RETURN" }
 local KEY, GET, PUT = { Id = 1 }, 'GET T {"Id":1}', 'PUT T {"Id":1}'
 local CALL = 'CALL f TOKEN "t"'
 
@@ -87,7 +88,7 @@ describe("a client whose server misbehaves", function()
   it("times out, and does not take the late reply for the next request's", function()
     local node <close> = mock { { "", 'OK {"late":true}\n' }, { "OK\n" } }
     local db = connect(node)
-    check.fails("TimeoutException", node.address, impatient(db, 100):get("T", KEY))
+    check.fails("TimeoutException", node.address, impatient(db, 100):get("T", KEY, RETURN))
     assert.is_nil(impatient(db, 120000):get("T", KEY))
     check.fails(UNKNOWN, "timed out", impatient(db, 100):put("T", KEY))
   end)
@@ -100,7 +101,7 @@ describe("a client whose server misbehaves", function()
     for i, bytes in ipairs(replies) do scripts[i] = { bytes } end
     local node <close> = mock(scripts)
     local db = connect(node)
-    for _ in ipairs(replies) do check.fails("ProtocolException", "malformed reply", db:get("T", KEY)) end
+    for _ in ipairs(replies) do check.fails("ProtocolException", "malformed reply", db:get("T", KEY, RETURN)) end
     assert.are.equal(#replies, #node:requests())
   end)
 

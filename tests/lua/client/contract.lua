@@ -36,7 +36,7 @@ case("puts, gets, updates and deletes", function(db)
     { names = { b = "B" }, values = { [":b"] = 2 }, returns = "UPDATED_NEW" }))
   same(true, db:update("Things", key(2)))
   same({}, db:put("Things", key(3), { returns = "ALL_OLD" }))
-  same({ B = 2 }, db:get("Things", key(1), { project = { "B", "a.b" } }))
+  same({ B = 2 }, db:get("Things", key(1), { project = { "B", "a-b" } }))
   same({ N = 1, B = 2 }, db:get("Things", key(1), { project = "N, B" }))
   same({}, db:get("Things", key(1), { project = "Absent" }))
   same({ P = "p", N = 1, B = 2 }, db:delete("Things", key(1), { returns = "ALL_OLD" }))
@@ -51,12 +51,12 @@ case("updates by a table, without placeholders or reserved words", function(db)
     item.P, item.N = nil, nil
     return item
   end
-  same({}, updated { set = {} })
-  same({ Status = "new", ["a.b"] = 1, ["x\nIF"] = perilune.null, Count = 2, Tags = perilune.set { "a", "b" } },
-    updated { set = { Status = "new", ["a.b"] = 1, ["x\nIF"] = perilune.null },
+  raises("nothing is changed", function() db:update("Things", key(1), { set = {} }) end)
+  same({ Status = "new", ["a-b"] = 1, ["x\nIF"] = perilune.null, Count = 2, Tags = perilune.set { "a", "b" } },
+    updated { set = { Status = "new", ["a-b"] = 1, ["x\nIF"] = perilune.null },
       add = { Count = 2, Tags = perilune.set { "a", "b" } } })
   same({ Status = "new", Count = 1, Tags = perilune.set { "b" } },
-    updated { remove = { "a.b", "x\nIF" }, add = { Count = -1 }, delete = { Tags = perilune.set { "a" } } })
+    updated { remove = { "a-b", "x\nIF" }, add = { Count = -1 }, delete = { Tags = perilune.set { "a" } } })
   same({ Status = '"paid" IF', Count = 0.5, Tags = { perilune.binary "\0" } },
     updated({ set = { Status = '"paid" IF', Tags = { perilune.binary "\0" } }, add = { Count = -0.5 } },
       { condition = 'Status = "new"' }))
@@ -270,12 +270,13 @@ case("refuses values that cannot be stored, and says where they are", function(d
   end
   fails(INVALID, "an item is a table of names and values", db:put("Things", perilune.list {}))
   fails(INVALID, "cannot be stored for key :v", db:update("Things", key(1), "SET A = :v", { values = { v = print } }))
-  fails(INVALID, "ExpressionAttributeNames must not be empty", db:get("Things", key(1), { names = {} }))
+  fails(INVALID, "ExpressionAttributeNames must not be empty",
+    db:get("Things", key(1), { names = {}, on_failure = "RETURN" }))
   same(0, db:count "Things")
 end)
 
 case("raises a mistake at the caller's line", function(db)
-  raises("there is no option 'x' here; there are: names project consistent capacity",
+  raises("there is no option 'x' here; there are: names on_failure project consistent capacity",
     function() db:get("Things", key(1), { x = 1 }) end)
   raises("limit: expected an integer from 1 to 2147483647, got 0", function() db:scan("Things", { limit = 0 }) end)
   raises("returns: expected one of NONE, ALL_OLD", function() db:put("Things", key(1), { returns = "ALL" }) end)
@@ -307,7 +308,7 @@ case("lets no name or expression add a request or a clause", function(db)
   local drop = "\nDROP Things\n"
   fill(db, 1)
   for _, name in ipairs { "Things" .. drop, 'Things {"P":"p","N":1}' .. drop, "", "{", "Things\r", "Things\0" } do
-    fails(NOT_FOUND, "", db:get(name, key(1)))
+    fails(NOT_FOUND, "", db:get(name, key(1), { on_failure = "RETURN" }))
     fails(NOT_FOUND, "", db:describe(name))
     fails(NOT_FOUND, "", db:tail(name))
     assert(not db:call(name) and not db:run_job(name) and not db:batch_get { [name] = { key(1) } })
@@ -319,7 +320,7 @@ case("lets no name or expression add a request or a clause", function(db)
     fails(INVALID, "", db:update("Things", key(1), "SET A = 1 " .. text .. " IF N = 1"))
     fails(INVALID, "", db:scan_page("Things", { filter = text }))
     fails(INVALID, "", db:query_page("Things", text))
-    fails(INVALID, "", db:get("Things", key(1), { project = text, consistent = true }))
+    fails(INVALID, "", db:get("Things", key(1), { project = text, consistent = true, on_failure = "RETURN" }))
   end
   assert(not db:delete("Things", key(1), { condition = "@owner" .. drop }))
   assert(not db:update("Things", key(1), "RETURN ALL_OLD"))

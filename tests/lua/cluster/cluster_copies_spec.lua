@@ -210,7 +210,8 @@ describe("a client of a cluster", function()
         silence_ms = 120000 })
       local ask_shell = open_shell(nodes.n1.address, nodes.copy_n2.address)
       cluster.kill "n1"
-      check.fails("WrongDatabaseException", "another copy of the database", db:get("Things", { P = "a" }))
+      check.fails("WrongDatabaseException", "another copy of the database",
+        db:get("Things", { P = "a" }, { on_failure = "RETURN" }))
       check.fails("WrongDatabaseException", "another copy of the database", db:put("Things", { P = "a" }))
       says(ask_shell 'PUT Things {"P":"b"}', "serves another copy of the database")
       cluster.wait_for_items("copy_n2", 0)
@@ -250,7 +251,7 @@ describe("a client of a cluster", function()
     cluster.wait_until("the second instance has run for a while", function()
       return (tonumber(nodes.n2:shell("-c", "HELLO 1"):match '/(%d+)"') or 0) > 1000
     end)
-    db:get("Things", { P = "a" })
+    db:get("Things", { P = "a" }, { on_failure = "RETURN" })
     assert.are.equal("a", assert(db:get("Things", { P = "a" }, { consistent = true })).P)
   end)
 

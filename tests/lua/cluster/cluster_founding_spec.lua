@@ -81,7 +81,7 @@ describe("a client of a server that founds a cluster", function()
       local said, status = server.execute(("cd %s && P=%s && %s"):format(folder, server.quote(server.program), command))
       assert.are.equal(0, status, said)
       found "other"
-      assert.matches("serves another database", (select(2, db:get("Notes", { Id = 1 }))))
+      assert.matches("serves another database", (select(2, db:get("Notes", { Id = 1 }, { on_failure = "RETURN" }))))
     end)
   end
 end)

@@ -26,7 +26,7 @@ local MODULES = {
     db:update("Notes", { P = 0 }, ('SET Told = list_append(if_not_exists(Told, []), ["%s"])'):format(told))]]),
   choosy = module("Choosy", 'on = { "modify" }, filter = function(r) return r.new.N > 1 end,', "tally(r.new.N)"),
   reading = module("Reading", "retries = 0,", [[
-    db:put("Notes", { P = r.keys.P }, { condition = "attribute_not_exists(P)" })
+    db:put("Notes", { P = r.keys.P }, { condition = "attribute_not_exists(P)", on_failure = "RETURN" })
     assert(db:get("Notes", { P = r.keys.P }, { consistent = true }), "it does not see its own write")]]),
   failing = module("Failing", "retries = 1,", [[
     tally(r.keys.P)

@@ -6,7 +6,7 @@ local server = require "server"
 local workbench = require "workbench"
 
 local PREVIOUS = os.getenv "PL_PREVIOUS"
-local CHAT = require "plain_chat"
+local CHAT = "examples/chat"
 local NAMES = { "n1", "n2", "n3" }
 
 if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end

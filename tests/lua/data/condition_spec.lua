@@ -20,6 +20,10 @@ describe("a condition", function()
   local function holds(condition, options)
     options = options or {}
     options.condition = condition
+    for name in condition:gmatch "#(%u%w*)" do -- a second attribute needs a placeholder
+      options.names = options.names or {}
+      options.names[name] = name
+    end
     local result, why, code = db:update("Things", KEY, nil, options)
     if not result and code ~= "ConditionalCheckFailedException" then
       error(condition .. ": " .. why, 2)
@@ -39,15 +43,15 @@ describe("a condition", function()
     it("numbers by value, strings and binaries by bytes", function()
       each_is(true, {
         "Num = 10", "Num = 10.0", "Num <> 11", "Num < 10.5", "Num <= 10", "Num > 9", "Num >= 10", "10 = Num",
-        "Half < Num",
-        "Str = \"hello\"", "Str < \"hellp\"", "Str > \"hell\"", "Str < Uni", "Str >= \"Hello\"", "None = \"\"",
-        "None < Str", "Num BETWEEN 9 AND 11", "Num BETWEEN 10 AND 10", "Str BETWEEN \"a\" AND \"i\"",
-        "Half BETWEEN 0 AND Num", "Num IN (1, 10)", "Str IN (Uni, \"hello\")", "Num IN (10)", "Elems[0] = 1",
-        "Elems[2][0] = 3", "Doc.b.c = \"deep\"", "Yes = true", "Nil = null", "Doc.a < Elems[3]",
+        "Half < #Num",
+        "Str = \"hello\"", "Str < \"hellp\"", "Str > \"hell\"", "Str < #Uni", "Str >= \"Hello\"", "None = \"\"",
+        "None < #Str", "Num BETWEEN 9 AND 11", "Num BETWEEN 10 AND 10", "Str BETWEEN \"a\" AND \"i\"",
+        "Half BETWEEN 0 AND #Num", "Num IN (1, 10)", "Str IN (#Uni, \"hello\")", "Num IN (10)", "Elems[0] = 1",
+        "Elems[2][0] = 3", "Doc.b.c = \"deep\"", "Yes = true", "Nil = null", "Doc.a < #Elems[3]",
       })
       each_is(false, {
-        "Num = 11", "Num <> 10", "Num < 10", "Num > 10", "Num BETWEEN 11 AND 12", "Num IN (1, 2, \"10\")", "Str = Uni",
-        "Yes = false", "Elems[1] = 2", "Doc.b = Doc.a",
+        "Num = 11", "Num <> 10", "Num < 10", "Num > 10", "Num BETWEEN 11 AND 12", "Num IN (1, 2, \"10\")", "Str = #Uni",
+        "Yes = false", "Elems[1] = 2", "Doc.b = #Doc.a",
       })
     end)
 
@@ -76,8 +80,8 @@ describe("a condition", function()
     end)
 
     it("what is not there as unequal to everything, itself too", function()
-      each_is(true, { "Nope <> 5", "Nope <> Nope2", "NOT Nope = 5", "NOT Nope < 5" })
-      each_is(false, { "Nope = 5", "Nope = Nope2", "Nope < 5", "Nope >= 5", "Nope BETWEEN 1 AND 2", "Nope IN (1)",
+      each_is(true, { "Nope <> 5", "Nope <> #Nope2", "NOT Nope = 5", "NOT Nope < 5" })
+      each_is(false, { "Nope = 5", "Nope = #Nope2", "Nope < 5", "Nope >= 5", "Nope BETWEEN 1 AND 2", "Nope IN (1)",
         "Doc.nope = 1", "Elems[9] = 1", "Num.a = 1", "Elems.a = 1" })
     end)
   end)
@@ -184,10 +188,10 @@ describe("a condition", function()
       .. "attribute_exists", one },
     { "if_not_exists(Num, :a) = :a", "The function is not allowed in a condition expression; function: if_not_exists",
       one },
-    { "Num = Num", "The first operand must be distinct from the remaining operands for this operator or function; "
+    { "Num = #zz", "The first operand must be distinct from the remaining operands for this operator or function; "
       .. "operator: =, first operand: [Num]" },
-    { "contains(Str, Str)", "The first operand must be distinct from the remaining operands for this operator or "
-      .. "function; operator: contains, first operand: [Str]" },
+    { "contains(Num, #zz)", "The first operand must be distinct from the remaining operands for this operator or "
+      .. "function; operator: contains, first operand: [Num]" },
     { "((Num = :a))", "The expression has redundant parentheses;", one },
     { "Num BETWEEN :a AND :z", "The BETWEEN operator requires upper bound to be greater than or equal to lower bound; "
       .. "lower bound operand: AttributeValue: {N:1}, upper bound operand: AttributeValue: {N:0}", { a = 1, z = 0 } },

@@ -24,22 +24,24 @@ describe("get", function()
     assert.is_nil((db:get("Pairs", { P = "p", K = 2 })))
   end)
 
+  local function get(name, key) return db:get(name, key, { on_failure = "RETURN" }) end
+
   it("wants exactly the key", function()
     for _, key in ipairs {
       {}, { P = "p" }, { K = 1 }, { P = "p", K = 1, Text = "hello" }, { P = "p", Text = 1 }, { P = "p", K = "1" },
       { P = 1, K = 1 }, { P = "p", K = perilune.null }, { P = { "p" }, K = 1 },
     } do
-      scratch.invalid(MISMATCH, db:get("Pairs", key))
+      scratch.invalid(MISMATCH, get("Pairs", key))
     end
   end)
 
   it("names a key value that is empty or too long", function()
     scratch.invalid("One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain "
-      .. "an empty string value. Key: P", db:get("Pairs", { P = "", K = 1 }))
+      .. "an empty string value. Key: P", get("Pairs", { P = "", K = 1 }))
     scratch.invalid("One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain "
-      .. "an empty binary value. Key: B", db:get("Bytes", { B = perilune.binary "" }))
+      .. "an empty binary value. Key: B", get("Bytes", { B = perilune.binary "" }))
     scratch.invalid("One or more parameter values were invalid: Size of hashkey has exceeded the maximum size limit "
-      .. "of2048 bytes", db:get("Pairs", { P = ("x"):rep(2049), K = 1 }))
+      .. "of2048 bytes", get("Pairs", { P = ("x"):rep(2049), K = 1 }))
   end)
 
   it("gives what a projection names, keys only when they are named", function()
@@ -54,10 +56,10 @@ describe("get", function()
   end)
 
   it("does not know indexes, other tables, or bytes for text", function()
-    scratch.refused("ResourceNotFoundException", "Requested resource not found", db:get("Nothing", { P = "p" }))
-    scratch.invalid(MISMATCH, db:get("Pairs", { P = perilune.binary "p", K = 1 }))
-    scratch.invalid(MISMATCH, db:get("Bytes", { B = "text" }))
-    local _, why, code = db:get("Pairs", { P = "\xff", K = 1 })
+    scratch.refused("ResourceNotFoundException", "Requested resource not found", get("Nothing", { P = "p" }))
+    scratch.invalid(MISMATCH, get("Pairs", { P = perilune.binary "p", K = 1 }))
+    scratch.invalid(MISMATCH, get("Bytes", { B = "text" }))
+    local _, why, code = get("Pairs", { P = "\xff", K = 1 })
     assert.are.equal("ValidationException", code)
     assert.are.equal("P: the string is not UTF-8: bytes need perilune.binary()", why)
   end)

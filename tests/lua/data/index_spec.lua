@@ -193,14 +193,19 @@ describe("an index", function()
     end)
 
     it("moves and removes the entry of a function that never answers the same twice", function()
-      with_module [[return {
+      with_module [[local seed = 1
+      local function draw(most) -- a project may not use math.random
+        seed = seed * 48271 % 2147483647
+        return seed % most + 1
+      end
+      return {
         table = "Things", partition_key = "P:S", sort_key = "K:N",
         indexes = {
           ByR = { partition_key = "R:N",
             project = function(item)
-              if item.Shy and math.random(2) == 1 then return nil end
-              if item.Moody and math.random(2) == 1 then error("not today") end
-              return { R = math.random(1000000), Num = item.Num }
+              if item.Shy and draw(2) == 1 then return nil end
+              if item.Moody and draw(2) == 1 then error("not today") end
+              return { R = draw(1000000), Num = item.Num }
             end },
         },
       }]]
@@ -231,7 +236,7 @@ describe("an index", function()
     it("leaves nothing behind when its index is dropped", function()
       with_module [[return {
         table = "Things", partition_key = "P:S", sort_key = "K:N",
-        indexes = { ByR = { partition_key = "R:N", project = function(item) return { R = math.random(9) } end } },
+        indexes = { ByR = { partition_key = "R:N", project = function(item) return { R = item.K % 9 } end } },
       }]]
       for k = 1, 300 do assert(db:put("Things", { P = "p", K = k })) end
       with_module [[return { table = "Things", partition_key = "P:S", sort_key = "K:N" }]]
@@ -239,7 +244,7 @@ describe("an index", function()
       well()
       with_module [[return {
         table = "Things", partition_key = "P:S", sort_key = "K:N",
-        indexes = { ByR = { partition_key = "R:N", project = function(item) return { R = math.random(9) } end } },
+        indexes = { ByR = { partition_key = "R:N", project = function(item) return { R = item.K % 9 } end } },
       }]]
       assert.are.equal(300, #scratch.list(db:scan "Things/ByR"))
       well()

@@ -141,7 +141,7 @@ local CONDITIONS = {
   { "M.x = 1", function(o) return o.M ~= nil and o.M.x == 1 end },
   { "L[0] = 2 AND (A > 0 OR NOT attribute_exists(A))",
     function(o) return o.L ~= nil and o.L[1] == 2 and (o.A == nil or o.A > 0) end },
-  { "A = L[1]", function(o) return o.A ~= nil and o.L ~= nil and o.L[2] == o.A end },
+  { "A = size(L)", function(o) return o.A ~= nil and o.L ~= nil and #o.L == o.A end },
 }
 
 -- Updates: the expression, its values, what it does to the item (nil and a code when it fails), and whether it
@@ -354,7 +354,8 @@ local function get(db)
 end
 
 local function get_with_a_wrong_key(db)
-  local _, _, code = db:get("Pairs", one_of { { P = "p1" }, { P = "p1", K = "1" }, { P = "p1", K = 1, A = 1 }, {} })
+  local _, _, code = db:get("Pairs", one_of { { P = "p1" }, { P = "p1", K = "1" }, { P = "p1", K = 1, A = 1 }, {} },
+    { on_failure = "RETURN" })
   expect("a wrong key", "ValidationException", code)
 end
 

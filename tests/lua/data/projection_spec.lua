@@ -20,7 +20,7 @@ describe("a projection", function()
   teardown(scratch.clean)
 
   local function get(project, names)
-    return db:get("Things", { P = "p", K = 1 }, { project = project, names = names })
+    return db:get("Things", { P = "p", K = 1 }, { project = project, names = names, on_failure = "RETURN" })
   end
 
   it("gives the named attributes and nothing else", function()
@@ -39,7 +39,7 @@ describe("a projection", function()
 
   it("takes names that need a placeholder", function()
     scratch.same({ ["odd.name"] = "odd" }, get("#o", { o = "odd.name" }))
-    scratch.same({ ["odd.name"] = "odd", K = 1 }, get { "odd.name", "K" })
+    scratch.same({ ["odd.name"] = "odd", K = 1 }, get("#o, K", { o = "odd.name" }))
     scratch.same({ Doc = { a = 1 } }, get("#d.#a", { d = "Doc", a = "a" }))
   end)
 

@@ -85,7 +85,8 @@ describe("a table", function()
       assert(db:put("Things", { P = "p" .. i, G = "g" }))
     end
     assert(db:drop_table "Things")
-    scratch.refused("ResourceNotFoundException", "Requested resource not found", db:get("Things", { P = "p1" }))
+    scratch.refused("ResourceNotFoundException", "Requested resource not found",
+      db:get("Things", { P = "p1" }, { on_failure = "RETURN" }))
     assert.are.same({}, db:tables())
     assert(db:create_table { table = "Things", partition_key = "P:N", indexes = { ByG = { partition_key = "G:S" } } })
     assert.are.equal(0, db:count "Things")

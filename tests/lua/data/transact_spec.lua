@@ -202,7 +202,7 @@ describe("a transaction", function()
           .. "attribute value: :v",
           { update = "Users", key = { Id = "u" }, expression = "SET a = :v", values = { w = 1 } })
         refused("Value provided in ExpressionAttributeNames unused in expressions: keys: {#n}",
-          { check = "Users", key = { Id = "u" }, condition = "a = b", names = { n = "x" } })
+          { check = "Users", key = { Id = "u" }, condition = "a = 1", names = { n = "x" } })
       end)
 
       it("an empty key", function()

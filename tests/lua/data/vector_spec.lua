@@ -122,7 +122,7 @@ for _, kind in ipairs(deployments.KINDS) do
       for part, where in pairs {
         ["not allowed in a search condition; function: size"] = "size(Kind) = 1",
         ["conditions on nested attributes"] = "Kind.Part = 1",
-        ["Multiple attribute names used in one condition"] = "Year = Kind",
+        ["Multiple attribute names used in one condition"] = "2020 BETWEEN Year AND Kind",
         ["No attribute name used in a condition"] = "1 = 2",
         ["number of conditions: 51, maximum: 50"] = repeated(51),
         ["only on Number (N) attributes; operator: <, attribute: Kind"] = 'Kind < "y"',

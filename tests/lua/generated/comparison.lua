@@ -28,14 +28,14 @@ local function check(site, way, expected)
   assert(not before or site:metric(way.metric) > before, way.metric)
 end
 
-local function declare(kind, count, edition)
-  local title = ("generated programs%s with seed %d (%s) #direct")
-    :format(edition and " in the edition" or "", SEED, kind)
-  busted.describe(title, function()
+---@param kind string of deployment
+---@param count integer the least number of programs
+return function(kind, count)
+  busted.describe(("generated programs with seed %d (%s) #direct"):format(SEED, kind), function()
     local site, expected
 
     busted.lazy_setup(function()
-      local suite = generate(read_vocabulary(), SEED, tonumber(os.getenv "PL_ROUNDS") or count, edition)
+      local suite = generate(read_vocabulary(), SEED, tonumber(os.getenv "PL_ROUNDS") or count)
       do
         local reference <close> = Site.open("embedded", suite)
         expected = reference:run(ways[1])
@@ -51,11 +51,4 @@ local function declare(kind, count, edition)
       end
     end
   end)
-end
-
----@param kind string of deployment
----@param count integer the least number of programs, of which a third are in the edition
-return function(kind, count)
-  declare(kind, count - count // 3)
-  declare(kind, count // 3, 2027)
 end

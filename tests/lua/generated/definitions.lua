@@ -100,7 +100,7 @@ local OTHER_ARGS = [[id = "N?", is_transaction = "BOOL?", on_worker = "BOOL?", m
   has_token = "BOOL?"]]
 
 local PROCEDURE = {
-  args = function() return ('{ key = "S?", sample = %s, %s }'):format(typed "M", draw.edition and OTHER_ARGS or "") end,
+  args = function() return ('{ key = "S?", sample = %s, %s }'):format(typed "M", OTHER_ARGS) end,
   result = '"S?"',
 }
 
@@ -132,7 +132,7 @@ local function own(generator)
 end
 
 local TABLE = {
-  edition = always(function(t) return (draw.edition or t.id % 3 == 1) and "2027" end),
+  edition = always(function(t) return t.id % 3 == 1 and "2027" end),
   attach = function(t) return t.id == 2 and "true" end,
   partition_key = always(own '"P:S"'),
   sort_key = always(own '"N:N"'),

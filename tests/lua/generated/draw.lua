@@ -4,9 +4,7 @@ local draw = {}
 
 local lists, used
 
---- With `edition`, all modules must have that edition, and generators keep to its rules.
-function draw.begin(vocabulary, seed, edition)
-  draw.edition = edition
+function draw.begin(vocabulary, seed)
   lists, used = vocabulary, {}
   for list in pairs(lists) do used[list] = {} end
   math.randomseed(seed)

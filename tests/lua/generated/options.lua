@@ -12,13 +12,14 @@ local RETURNS = {
   UPDATED_NEW = of_update '"UPDATED_NEW"',
 }
 
-local ON_FAILURE = { ALL_OLD = function(o) return o.method ~= "call" and '"ALL_OLD"' end, DUPLICATE = '"DUPLICATE"',
-  RETURN = '"RETURN"' }
+local function of_write(source) return function(o) return o.method ~= "call" and o.method ~= "get" and source end end
 
---- In the edition, a program goes on after a refusal only with this option, and a plain write must not have it.
+local ON_FAILURE = { ALL_OLD = of_write '"ALL_OLD"', ANY = of_write '"ANY"', RETURN = '"RETURN"',
+  DUPLICATE = function(o) return o.method ~= "get" and '"DUPLICATE"' end }
+
+--- A program goes on after a refusal only with this option, and a plain write must not have it.
 local function on_failure(o)
-  local is_due = draw.one_in(3)
-  if draw.edition and o.method ~= "call" then is_due = o.condition end
+  local is_due = o.condition or (o.method == "call" or o.method == "get") and draw.one_in(3)
   return is_due and draw.one("on_failure", ON_FAILURE, o)
 end
 

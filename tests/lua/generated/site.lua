@@ -106,9 +106,9 @@ end
 
 local function await_note(self, way, run)
   return self:await("the run " .. run.key .. " has ended", function()
-    local note, why = self.db:get("Notes", { Key = run.key }, { consistent = true })
-    local letter = not (note or why) and way.trigger and assert(self.db:dead_letters(way.id .. "/start")).items[1]
-    assert(not (why or letter), why or letter and letter.error)
+    local note = self.db:get("Notes", { Key = run.key }, { consistent = true })
+    local letter = not note and way.trigger and assert(self.db:dead_letters(way.id .. "/start")).items[1]
+    assert(not letter, letter and letter.error)
     return note
   end).Seen
 end

@@ -63,15 +63,13 @@ local PROCEDURE = [[function(db, run)
   return program(db, run)
 end]]
 
-local function edition_field() return draw.edition and ("edition = %d, "):format(draw.edition) or "" end
-
 local function add_program(suite, id)
   local program = requests.program(suite.tables, id)
   program.id, program.source = id, as_function(program.statements)
   program.run, program.seed = compile(program.statements), compile(program.seeds)
   suite.files[("lib/p%d.lua"):format(id)] = "return " .. program.source
-  suite.files[("p%d.lua"):format(id)] = ('local program = require "lib.p%d"\nreturn { %sprocedures = { p%d = %s } }')
-    :format(id, edition_field(), id, definitions.procedure(PROCEDURE))
+  suite.files[("p%d.lua"):format(id)] = ('local program = require "lib.p%d"\nreturn { procedures = { p%d = %s } }')
+    :format(id, id, definitions.procedure(PROCEDURE))
   return program
 end
 
@@ -79,18 +77,18 @@ end
 local function add_way(files, way)
   if way.job then
     files[way.id .. ".lua"] = HEAD ..
-      ("{ %sjobs = { %s = %s } }"):format(edition_field(), way.id, definitions.job(way.job))
+      ("{ jobs = { %s = %s } }"):format(way.id, definitions.job(way.job))
   elseif way.trigger then
     local given = setmetatable({ filter = false, paused = false }, { __index = way.trigger })
     files[way.id .. ".lua"] = "local has_failed = {}\n" .. HEAD ..
-      ('{ %stable = %q, partition_key = "key:S", stream = "new_image", triggers = { start = %s } }')
-      :format(edition_field(), way.id, definitions.trigger(given))
+      ('{ table = %q, partition_key = "key:S", stream = "new_image", triggers = { start = %s } }')
+      :format(way.id, definitions.trigger(given))
   end
 end
 
 --- The result has `files`, `tables`, at least `count` `programs`, and `fill_fixed(db, run)`.
-return function(vocabulary, seed, count, edition)
-  draw.begin(vocabulary, seed, edition)
+return function(vocabulary, seed, count)
+  draw.begin(vocabulary, seed)
   local files, puts, requires = {}, {}, {}
   local suite = { files = files, tables = draw.until_used(definitions.LISTS_OF_TABLES, count // 5, definitions.table) }
   for name, source in pairs(FILES) do files[name] = source end

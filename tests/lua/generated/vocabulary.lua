@@ -62,7 +62,8 @@ end
 ---@return table<string, string[]>
 return function()
   local scripts = scratch.scripts {
-    ["has.lua"] = "return { procedures = { has = function(db, args) return db[args.name] and 1 or 0 end } }",
+    ["has.lua"] = [[return { procedures = {
+      has = function(db, args) return pcall(function() return db[args.name] end) and 1 or 0 end } }]],
   }
   local db <close> = scratch.open { memory = true, scripts = scripts }
   local lists = known_fields()
@@ -72,7 +73,6 @@ return function()
   end
   -- A count lists `project` among its options, but refuses each request that has it.
   lists["db:count"] = words_in(table.concat(lists["db:count"], " "):gsub("project ", ""), "%S+")
-  table.insert(lists.on_failure, "RETURN") -- only the edition's message lists it
   lists.method = methods_of_modules(db)
   lists["perilune.time"] = {}
   for name in pairs(perilune.time) do table.insert(lists["perilune.time"], name) end

@@ -132,7 +132,10 @@ function MAKERS.Orders(form)
       Near = { vector = "At", dimensions = 2, distance = "euclidean", partition_key = "City:S", filters = { "Rank:N" },
         project = { "Total" } },
       ByWord = has_module and { partition_key = "Word:S", from = { "Title" }, project = code
-        "function(item) return item.Title and { Word = item.Title:lower(), Secret = item.Secret } end" } or nil,
+        [[function(item)
+          for name in pairs(item) do if name == "Secret" then return { Word = "leaked" } end end
+          return item.Title and { Word = item.Title:lower() }
+        end]] } or nil,
       ByShelf = has_module and { partition_key = "Shelf:S", version = 1,
         project = definitions.versioned_projection(1) } or nil,
     },

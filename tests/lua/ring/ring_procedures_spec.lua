@@ -29,7 +29,9 @@ local cases = {
 local reads = {
   get = function(db, id) return db:get("Lines", { id = id, n = 2 }) and 1 or 0 end,
   batch = function(db, id) return #db:batch_get({ Lines = { { id = id, n = 2 }, { id = "x", n = 2 } } }).Lines end,
-  condition = function(db, id) return db:delete("Lines", { id = id, n = 2 }, { condition = "r = 2" }) and 1 or 0 end,
+  condition = function(db, id)
+    return db:delete("Lines", { id = id, n = 2 }, { condition = "r = 2", on_failure = "RETURN" }) and 1 or 0
+  end,
   query = function(db, id) return db:count("Lines", key(id)) end,
   index = function(db, id) return db:count("Lines/ByRank", key(id)) end,
 }
@@ -46,7 +48,7 @@ return { procedures = {
     db:update("Things", k, "ADD n 1")
     seen[1] = db:get("Things", k).n
     seen[2] = db:update("Things", k, "ADD n 1", { returns = "ALL_NEW" }).n
-    seen[3] = select(3, db:put("Things", k, { condition = "n = 1" }))
+    seen[3] = select(3, db:put("Things", k, { condition = "n = 1", on_failure = "RETURN" }))
     seen[4] = db:batch_get({ Things = { k, key "absent" } }).Things[1].n
     seen[5] = db:transact({ { get = "Things", key = k, project = "n" }, { get = "Things", key = key "absent" } })[1].n
     return seen

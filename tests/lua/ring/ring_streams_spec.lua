@@ -103,7 +103,7 @@ local JOBS = [[return { table = "Sorted", partition_key = "P:S", sort_key = "S:S
     assert(#db:batch_get({ Things = keys }).Things == #keys)
     db:batch_write { Sorted = { put = copies } }
     db:batch_write { Things = { put = { { P = "x1" }, { P = "x2" }, { P = "x3" }, { P = "x4" } } } }
-    assert(not db:put("Things", { P = "x1" }, { condition = "attribute_not_exists(P)" }))
+    assert(not db:put("Things", { P = "x1" }, { condition = "attribute_not_exists(P)", on_failure = "RETURN" }))
     db:delete("Things", { P = "x1" })
     local page = db:scan_page("Things", { limit = 5 })
     assert(db:scan_page("Things", { after = page.last_key }).count == db:count("Things") - 5)

@@ -25,7 +25,7 @@ local function open(text, files, options)
 end
 
 local function procedure(body)
-  return ("return { edition = 2027, procedures = { p = function(db) %s end } }"):format(body)
+  return ("return { procedures = { p = function(db) %s end } }"):format(body)
 end
 
 --- Runs `code` in a program whose `db` has the module. Returns the warnings.
@@ -95,10 +95,6 @@ describe("at the boundary between Lua and the engine,", function()
     ["update('Things', { P = 1 }, { remove = inherit({ 'A', 'B' }, { 'A' }) })"] = IGNORED .. "the elements",
     ["count('Things', inherit({ N = 1 }, { P = 1 }))"] = "where: " .. IGNORED .. "N ",
     ["get('Things', inherit({ N = 1 }, { P = 1 }))"] = "key: " .. IGNORED .. "N ",
-    ["put('Things', { P = 1 }, inherit { conditon = 'P = 2' })"] = "'conditon' is ignored: did you mean 'condition'",
-    ["put('Things', { P = 1 }, inherit { fitler = 'P = 2' })"] = "'fitler' is ignored: did you mean 'filter'",
-    ["count('Things', nil, inherit { limt = 1 })"] = "did you mean 'limit'",
-    ["update('Things', { P = 1 }, inherit({ ad = { B = 1 } }, { set = { A = 1 } }))"] = "did you mean 'add'",
     ["update('Things', { P = 1 }, { set = inherit({ A = 1, _name = 'C', m = print }, { A = 2 }) })"] = false,
     ["put('Things', inherit({ B = 1 }, { P = 1 }), inherit { filter = 'P = 2', label = 'x' })"] = false,
   } do
@@ -115,7 +111,17 @@ describe("at the boundary between Lua and the engine,", function()
     end)
   end
 
-  it("inherited options that have no effect on a call are no mistake in the edition", function()
+  for call, meant in pairs {
+    ["put('Things', { P = 1 }, inherit { fitler = 'P = 2' })"] = "filter",
+    ["count('Things', nil, inherit { limt = 1 })"] = "limit",
+    ["update('Things', { P = 1 }, inherit({ ad = { B = 1 } }, { set = { A = 1 } }))"] = "add",
+  } do
+    it("a misspelt inherited field is an error in db:" .. call, function()
+      says(("did you mean '%s'"):format(meant), select(2, open(procedure("db:" .. call)):call "p"))
+    end)
+  end
+
+  it("inherited options that have no effect on a call are no mistake", function()
     local db = open(procedure "db:put('Things', { P = 1 }, inherit { on_failure = 'RETURN', args = 1, limit = 1 })")
     assert(db:call "p")
   end)
@@ -199,7 +205,7 @@ describe("at the boundary between Lua and the engine,", function()
   it("a rock may probe arguments, records, pages, items and db, but an own file may not", function()
     local probe = "return function(t) return t.locale or t.Nmae or t[5] or #t end"
     local text = [[local probe = require "probe"
-      return { edition = 2027, table = "Things", partition_key = "P:N", stream = "new_image",
+      return { table = "Things", partition_key = "P:N", stream = "new_image",
         procedures = { p = { args = { M = { type = "M", fields = { Name = "S" } } }, run = function(db, args)
           probe(args) probe(args.M) probe(db:scan_page "Things") require "ask"(db)
         end } },
@@ -213,34 +219,26 @@ describe("at the boundary between Lua and the engine,", function()
     says("locale is not declared", select(2, open(text, { ["probe.lua"] = probe }):call("p", { M = { Name = "n" } })))
   end)
 
-  it("a comparison without an attribute causes a warning, with and without the edition", function()
-    local constant = { '"Status" <> "open"', "P > 0 AND(1 = 1)", "P > 0 or not true = false", "NOT-1 IN (1, 2)",
-      'begins_with("Name", "a")', 'P = 1 OR size("ab") > 1', ":v BETWEEN 1 AND 2" }
+  it("a comparison of constants causes a warning", function()
+    local constant = { "P > 0 AND(1 = 1)", "P > 0 or not true = false", "NOT-1 IN (1, 2)", ":v BETWEEN 1 AND 2" }
     local sound = { '"open" <> State', "P BETWEEN 1 AND 2", "P IN (1, 2)", 'contains("abc", #n)', "2 > size(#n)" }
-    for _, edition in ipairs { "2027", "nil" } do
-      local lines = {}
-      for _, filter in ipairs(table.move(sound, 1, #sound, #constant + 1, { table.unpack(constant) })) do
-        lines[#lines + 1] = ("pcall(db.count, db, 'Things', nil, { filter = %q })"):format(filter)
-      end
-      local text = "return { edition = %s, procedures = { p = function(db, args) local _ = ({ %s })[args.n]() end } }"
-      local output = warnings_of(text:format(edition,
-        "function() " .. table.concat(lines, " end,\nfunction() ") .. " end"),
-        ("for n = 1, %d do db:call('p', { n = n }) end"):format(#lines))
-      for line = 1, #lines do
-        local found = output:find(("main.lua:%d: filter: a comparison names no attribute"):format(line), 1, true)
-        assert.are.equal(line <= #constant, found ~= nil, lines[line] .. "\n" .. output)
-      end
+    local lines = {}
+    for _, filter in ipairs(table.move(sound, 1, #sound, #constant + 1, { table.unpack(constant) })) do
+      lines[#lines + 1] = ("pcall(db.count, db, 'Things', nil, { filter = %q })"):format(filter)
+    end
+    local text = "return { procedures = { p = function(db, args) local _ = ({ %s })[args.n]() end } }"
+    local output = warnings_of(text:format("function() " .. table.concat(lines, " end,\nfunction() ") .. " end"),
+      ("for n = 1, %d do db:call('p', { n = n }) end"):format(#lines))
+    for line = 1, #lines do
+      local found = output:find(("main.lua:%d: filter: a comparison names no attribute"):format(line), 1, true)
+      assert.are.equal(line <= #constant, found ~= nil, lines[line] .. "\n" .. output)
     end
   end)
 
-  for options, lost in pairs { ["{ condition = 'P = 2' }"] = "condition is",
-    ["inherit { filter = 'P = 2' }"] = "filter is",
-    ["{ condition = 'P = 2', filter = 'P = 2' }"] = "condition and filter are" } do
-    it("the log names what a surplus table loses: " .. options, function()
-      says(("check the place of the options. Its %s ignored"):format(lost),
-        warnings_of(procedure(("db:put('Things', { P = 1 }, nil, %s)"):format(options)), "assert(db:call 'p')"))
-    end)
-  end
+  it("an inherited option in a surplus table is an error", function()
+    local db = open(procedure "db:put('Things', { P = 1 }, nil, inherit { filter = 'P = 2' })")
+    says("the option filter would be ignored", select(2, db:call "p"))
+  end)
 end)
 
 describe("a definition", function()

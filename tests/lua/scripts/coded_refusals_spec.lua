@@ -23,7 +23,7 @@ return { table = "Rooms", partition_key = "Id:N", stream = "keys_only",
       taken()
     end,
     passed_on = function(db, args)
-      perilune.refuse((select(5, db:put("Rooms", { Id = args.id }, { returns = "ALL_OLD" }))))
+      perilune.refuse((select(5, db:put("Rooms", { Id = args.id }, { returns = "ALL_OLD", on_failure = "RETURN" }))))
     end,
     caught = function()
       local _, caught = pcall(taken)
@@ -38,17 +38,11 @@ return { table = "Rooms", partition_key = "Id:N", stream = "keys_only",
       db:put("Rooms", { Id = args.id })
       db:query_page("Rooms", { Id = args.id })
     end,
-    goes_on = function(db)
-      db:put("Rooms", { Id = 1 }, { capacity = {}, on_failure = "RETURN" })
-      db:transact({ { put = "Rooms", item = { Id = 1 }, on_failure = "RETURN" } }, { capacity = {} })
-      db:update("Rooms", { Id = 1 }, "SET A = 1", { returns = "ALL_NEW" })
-      return true
-    end,
     returned = function() return pcall(taken) end,
     returned_table = function() return nil, { code = "taken" } end,
     any = function(_, args) perilune.refuse(args.with) end,
   } }]], ["safe.lua"] = [[
-return { edition = 2027, procedures = {
+return { procedures = {
   by_condition = function(db, args) db:put("Rooms", { Id = args.id, Free = true }, { condition = "@free" }) end,
 } }]], ["names.lua"] = [[
 return { table = "Names", partition_key = "Id:N", sort_key = "N:N",
@@ -185,13 +179,6 @@ for kind, tags in pairs { server = "#direct", ring = "#direct #long" } do
       local cache = assert(server.start_cache(scratch.directory() .. "/log", deployment.node))
       finally(function() cache:stop() end)
       check_protocols(cache)
-    end)
-
-    it("is logged with its line if a function goes on without on_failure", function()
-      assert(deployment.db:call "goes_on")
-      assert.matches("rooms.lua:%d+: update of Rooms: not free", deployment:await("the warning", function()
-        return server.execute(("grep -ah 'after a refused write' %s/*log"):format(deployment.folder)):match ".+"
-      end))
     end)
 
     it("leaves only its message in dead letters and logs", function()

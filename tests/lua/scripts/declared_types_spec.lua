@@ -136,9 +136,9 @@ describe("declared arguments", function()
     assert.are.equal(0, db:stats().procedures.failures)
   end)
 
-  it("turn an optional null into nil and {} into a list, and leave others alone", function()
+  it("turn an optional null into nil and {} into a list", function()
     local null = perilune.null
-    scratch.same({ name = "", other = null }, db:call("echo", { name = "", tags = null, other = null }))
+    scratch.same({ name = "" }, db:call("echo", { name = "", tags = null }))
     scratch.same({ name = "", tags = perilune.list(), map = {} }, db:call("echo", { name = "", tags = {}, map = {} }))
   end)
 

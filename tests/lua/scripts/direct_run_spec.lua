@@ -89,7 +89,8 @@ describe("a direct run #threads #direct", function()
     start [[local a, b = { id = "a", n = 1 }, { id = "a", n = 2 }
       db:put("Lines", { id = "b", n = 1, by = "" })
       return { #db:batch_get({ Lines = { a, b, { id = "x", n = 1 } } }).Lines,
-        db:transact({ { get = "Lines", key = b } })[1].v, (select(3, db:delete("Lines", a, { condition = "v = 7" }))),
+        db:transact({ { get = "Lines", key = b } })[1].v,
+        (select(3, db:delete("Lines", a, { condition = "v = 7", on_failure = "RETURN" }))),
         db:query("Lines", { id = "b" })().by, (require "lib.late") }]]
     local on_worker = client:ask "CALL p"
     assert.are.equal('OK [2,2,"ConditionalCheckFailedException","procedure",7]', on_worker)

@@ -97,7 +97,8 @@ describe("an eager run #threads #direct", function()
   end)
 
   it("goes on after a failed condition, and counts it once", function()
-    start(ADD .. 'return select(3, db:delete("Lines", { id = "a", n = 1 }, { condition = "v < 0" })) .. sum')
+    start(ADD .. [[return select(3, db:delete("Lines", { id = "a", n = 1 },
+      { condition = "v < 0", on_failure = "RETURN" })) .. sum]])
     local calls = call_until("eager_runs", function(reply, i)
       assert.are.equal(('OK "ConditionalCheckFailedException%d"'):format(i), reply)
     end)
@@ -169,7 +170,8 @@ describe("an eager run #threads #direct", function()
   end)
 
   it("does not make failed conditions free in a table with throughput", function()
-    start('return (select(3, db:delete("Lines", { id = "a", n = 1 }, { condition = "v < 0" })))',
+    start([[return (select(3, db:delete("Lines", { id = "a", n = 1 },
+      { condition = "v < 0", on_failure = "RETURN" })))]],
       "throughput = { read = 1000, write = 1 },")
     assert.are.equal("OK", client:ask('PUT Lines {"id":"a","n":1,"text":"%s"}', ("x"):rep(200000)))
     local reply
@@ -245,7 +247,8 @@ describe("an eager run #threads #direct", function()
   end)
 
   it("is woken by a change of the item whose condition has failed", function()
-    start(ADD .. [[if args.i or db:delete("Lines", { id = "b", n = 1 }, { condition = "v = 1" }) then return 1 end
+    start(ADD .. [[if args.i or db:delete("Lines", { id = "b", n = 1 },
+        { condition = "v = 1", on_failure = "RETURN" }) then return 1 end
       db:wait()]])
     call_until("eager_runs", function(reply) assert.are.equal("OK 1", reply) end)
     local waiter <close> = line_client.connect(running.address):send "CALL p WAIT 600000"

@@ -26,7 +26,7 @@ end
 local function run_here(text)
   local globals = setmetatable({}, { __index = _G })
   globals._G = globals
-  return assert(load(text, "@main.lua", "t", globals))().procedures.run()
+  return assert(load(text, "@lib/main.lua", "t", globals))()()
 end
 
 local function compare(generate, count)
@@ -35,10 +35,12 @@ local function compare(generate, count)
   for _ = 1, ROUNDS do
     local cases = {}
     for i = 1, count do cases[i] = ("function() %s end"):format(generate()) end
-    local text = ("%s return { procedures = { run = function() return run { %s } end } }")
+    local text = ("%s return function() return run { %s } end")
       :format(programs.PRELUDE, table.concat(cases, ",\n"))
     local expected = run_here(text)
-    local got = assert(scratch.open { memory = true, scripts = scratch.scripts { ["main.lua"] = text } }:call "run")
+    -- The programs assign globals, which a module's own file may not.
+    local files = { ["lib/main.lua"] = text, ["run.lua"] = 'return { procedures = { run = require "lib.main" } }' }
+    local got = assert(scratch.open { memory = true, scripts = scratch.scripts(files) }:call "run")
     for i, case in ipairs(cases) do
       if not expected[i]:find "^error" then successes = successes + 1 end
       if expected[i] ~= got[i] and not is_meant(case, expected[i], got[i]) then

@@ -2,8 +2,6 @@
 local deployments = require "deployments"
 local eventually = require "eventually"
 local line_client = require "line_client"
-local scratch = require "scratch"
-local server = require "server"
 local write_programs = require "write_programs"
 
 local SEED = tonumber(os.getenv "PL_SEED") or os.time()
@@ -90,8 +88,8 @@ local function run_in(files, kind, is_direct)
   return run(deployment.node.address, is_direct), count(deployment, "eager_runs")
 end
 
-local function specify(edition)
-  local files = write_programs.generate(SEED, COUNT, edition)
+describe(("generated writes with seed %d #direct"):format(SEED), function()
+  local files = write_programs.generate(SEED, COUNT)
   local expected
 
   local function compare(results)
@@ -111,7 +109,7 @@ local function specify(edition)
   it("mostly succeed on a worker, and also fail", function()
     local successes = 0
     for id = 1, COUNT do successes = successes + (expected[id][1]:find "^OK" and 1 or 0) end
-    assert(successes > COUNT / (edition and 5 or 3) and successes < COUNT, successes)
+    assert(successes > COUNT / 5 and successes < COUNT, successes)
   end)
 
   -- The calls that warm a procedure up write a table with a unique index, so they do not count as eager runs.
@@ -129,31 +127,13 @@ local function specify(edition)
     assert(eager_runs > 0, eager_runs)
   end)
 
-  if edition then
-    return it("have written nothing if they fail", function()
-      for id = 1, COUNT do
-        local stored = table.concat(expected[id], "\n", CALLS + 1)
-        for i = 1, CALLS do
-          assert.are.equal(expected[id][i]:find "^OK" ~= nil, stored:find(('"N":%d,'):format(-100 - i), 1, true) ~= nil,
-            ("call %d of\n%s"):format(i, files["w" .. id .. ".lua"]))
-        end
+  it("have written nothing if they fail", function()
+    for id = 1, COUNT do
+      local stored = table.concat(expected[id], "\n", CALLS + 1)
+      for i = 1, CALLS do
+        assert.are.equal(expected[id][i]:find "^OK" ~= nil, stored:find(('"N":%d,'):format(-100 - i), 1, true) ~= nil,
+          ("call %d of\n%s"):format(i, files["w" .. id .. ".lua"]))
       end
-    end)
-  end
-
-  it("have the same results in the previous release #long #upgrade", function()
-    local previous, folder = os.getenv "PL_PREVIOUS", scratch.directory()
-    if not previous then return pending "it needs PL_PREVIOUS" end
-    local node = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http off --data %s/data " ..
-      "--scripts %s --trigger-time-ms 120000 --script-time-ms 1000 2>%s/log")
-      :format(server.quote(previous), folder, scratch.scripts(files), folder)))
-    finally(function()
-      node:stop()
-      scratch.clean()
-    end)
-    compare(run(node.address, false))
+    end
   end)
-end
-
-describe(("generated writes with seed %d #direct"):format(SEED), function() specify() end)
-describe(("generated writes in the edition with seed %d #direct"):format(SEED), function() specify(2027) end)
+end)

@@ -42,10 +42,7 @@ describe("the log #direct", function()
     { computed '{ { Tag = "t" }, { Tag = ("t"):rep(3000) } }', 'too long %(item {"Id":1}' },
     { 'indexes = { Near = { vector = "V:L", dimensions = 1 } }', "vector is V:L, but the item has V" },
     { 'indexes = { ByCity = { partition_key = "Address.City:S" } }', "item has Address" },
-    { computed('item.V and { Tag = "t" }', "Address"), "project reads V, and gets nil because from lacks it" },
-    { computed('{ Tag = "t", Home = item.Address }', "V"), "project reads Address" },
-    { computed('perilune.copy(item).V and { Tag = "t" }', "v"), "from names v, but the item has V" },
-    { computed('item.V and { Tag = "t", Rare = item.Rare }', "V"), "^$" },
+    { computed('item.v and { Tag = "t" }', "v"), "from names v, but the item has V" },
     { computed '{ Tag = item.Id == 2 and "t" or nil }', "^$", 120 },
   } do
     it(("matches %s for %s"):format(case[2], case[1]), function()
@@ -61,21 +58,6 @@ describe("the log #direct", function()
     define("Filled", computed '{ tag = "t" }')
     at:await("it is filled", function() return db:count "Filled/ByTag" end)
     assert.matches("entry has tag", warnings())
-  end)
-
-  it("names once each attribute of a filter that no computed entry has", function()
-    define("Notes", computed '{ Tag = "t", Rare = item.Rare }' .. [[procedures = { find = function(db, args)
-      return db:count("Notes/ByTag", { Tag = "t" }, { filter = args.name .. " <> true" })
-    end }]])
-    at:fill("Notes", 3, function(id) return { Id = id, Hidden = true, Rare = id == 3 or nil } end)
-    assert.are.equal(2, db:call("find", { name = "Rare" }))
-    assert.are.equal("", warnings())
-    for _, expected in ipairs { "Notes/ByTag: no entry that was read has Hidden", "^$" } do
-      assert.are.equal(3, db:call("find", { name = "Hidden" }))
-      assert.matches(expected, warnings())
-    end
-    assert(db:scan_page("Notes/ByTag", { filter = "Other.x = 1" }))
-    assert.matches("has Other", warnings())
   end)
 
   it("names a migration's wrong types and changed keys, and a later put of the old shape", function()

@@ -38,7 +38,7 @@ describe("an interrupted run", function()
     ["a deep chain"] = { "local t = { n = 1 } for _ = 1, 20000 do t = { t } end",
       "local u = t while u[1] do u = u[1] end u.n = 2", "local u = t while u[1] do u = u[1] end return u.n", 1 },
     ["globals that it has walked"] = { "count = 1", "for _ in pairs(_G) do end count = 5",
-      "count = count + 1 for _ in pairs(_G) do end return count", 2 },
+      "for _ in pairs(_G) do end count = count + 1 return count", 2 },
     ["a file that another module has required"] = { "", "require('lib.box').n = 2", "return require('lib.box').n", 1 },
   } do
     it("leaves nothing in " .. what, function()

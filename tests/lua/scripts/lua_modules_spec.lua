@@ -43,7 +43,8 @@ describe("lua_modules", function()
   end)
 
   it("gives each file of a library its own stand-ins, and other files none", function()
-    scratch.same({ true, true, true }, run("{ require 'a', require 'b', not (io or debug or package or os.getenv) }", {
+    scratch.same({ true, true, true }, run("{ require 'a', require 'b', require 'lib.own' }", {
+      ["lib/own.lua"] = "return not (io or debug or package or os.getenv)",
       ["debug.lua"] = "return { procedures = {} }",
       ["@a.lua"] = [[
         assert(require "io" == io and require "debug" == debug and require "os" == os and require "_G" == _G)
@@ -89,7 +90,7 @@ describe("lua_modules", function()
   it("does not blame the sandbox for missing data", function()
     assert.matches("%(field 'package'%)$", (select(2, run("({}).package.weight", {}))))
     assert.matches("%(field 'status'%)$", (select(2, run("require 'a'", { ["@a.lua"] = "return ({}).status.code" }))))
-    assert.matches("%(global 'Lost'%)$", (select(2, run("require 'a', Lost()", { ["@a.lua"] = "List = {}" }))))
+    assert.matches("Lost is not defined: check", (select(2, run("require 'a', Lost()", { ["@a.lua"] = "List = {}" }))))
   end)
 
   it("names load once, even if a library catches the error", function()

@@ -29,7 +29,7 @@ describe("a metatable", function()
 
   it("may be the globals of a file", function()
     assert.are.equal(5, (run("fee = 5 __index = _ENV local order = setmetatable({}, _ENV)", "return order.fee")))
-    assert.are.equal(5, (run("fee = 5", "__index = _ENV return setmetatable({}, _ENV).fee")))
+    assert.are.equal(5, (run("fee = 5", "local t = setmetatable({}, _ENV) __index = _ENV return t.fee")))
   end)
 
   it("of the server is never handed out, and may be replaced on data", function()

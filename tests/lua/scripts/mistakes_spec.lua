@@ -17,7 +17,7 @@ local function open(texts)
   return (scratch.open { memory = true, log = "off", scripts = scratch.scripts(texts) })
 end
 
-describe("a global variable", function()
+describe("a global variable of shared code", function()
   after_each(scratch.clean)
 
   for name, case in pairs {
@@ -46,15 +46,16 @@ describe("a global variable", function()
     ["behind a later metatable"] = { "local G = _G; x = 5", "setmetatable(G, {}); local was = x; x = 1", 5 },
     ["beside a metatable"] = { "x = 5; setmetatable(_G, {})", "local was = x; x = 5.0", 5 },
     ["set through _ENV"] = { "x = 5", "local was = x; _ENV.x = 1", 5 },
-    ["of shared code"] = { "local lib = require 'lib.a'; lib(7)", "local was = lib(8)", 7 },
+    ["of another file"] = { "local lib = require 'lib.a'; lib(7)", "local was = lib(8)", 7 },
     ["of code that a function requires"] = { "", "local was = require 'lib.a'(8)", 3 },
     ["of code that a broken file requires"] = { "", "pcall(require, 'lib.broken'); local was = require 'lib.a'(8)", 3 },
   } do
     it(name .. " is reset after each call, also after an error", function()
       local db = open { ["lib/a.lua"] = "x = 3 return function(new) local was = x; x = new; return was end",
         ["lib/broken.lua"] = "require 'lib.a'; error 'broken'",
-        ["a.lua"] = module(("p = function(_, args) %s; assert(not args.fail); return was end"):format(case[2]),
-          case[1]) }
+        ["lib/p.lua"] = ("%s; return function(_, args) %s; assert(not args.fail); return was end")
+          :format(case[1], case[2]),
+        ["a.lua"] = module "p = require 'lib.p'" }
       for _ = 1, 2 do
         assert.are.same({ case[3] }, { db:call "p" })
         assert.are.equal("ScriptErrorException", (select(3, db:call("p", { fail = true }))))
@@ -70,8 +71,9 @@ describe("a global variable", function()
 
   it("does not pass from a filter to the next record", function()
     local db = open { ["a.lua"] = [[return { table = "Things", partition_key = "P:N", sort_key = "N:N",
-      stream = "keys_only", triggers = { t = { filter = function() local was = x; x = 1; return not was end,
-        run = function() assert(not x) end } } }]] }
+      stream = "keys_only", triggers = { t = require "lib.t" } }]],
+      ["lib/t.lua"] = [[return { filter = function() local was = x; x = 1; return not was end,
+        run = function() assert(not x) end }]] }
     assert(db:load("Things", { { P = 1, N = 1 }, { P = 1, N = 2 } }))
     local metrics = db:stats("Things").triggers.t
     assert.are.same({ 2, 0 }, { metrics.records, metrics.failures })
@@ -175,7 +177,7 @@ describe("an error names its cause:", function()
 
   local KEY, WRONG = { Shop = "a", No = 1 }, { Shop = "a", No = "1" }
   for name, case in pairs {
-    ["a table"] = { "(table Order)", "get", "Order", KEY },
+    ["a table"] = { "(table Order)", "get", "Order", KEY, { on_failure = "RETURN" } },
     ["a table in a batch"] = { "(table Order)", "batch_get", { Orders = { KEY }, Order = { KEY } } },
     ["a key"] = { "(table Orders has the key Shop:S, No:N)", "delete", "Orders", WRONG },
     ["an index's key"] = { "(table Orders, index ByText has the key Text:S)", "query_page", "Orders/ByText",
@@ -223,7 +225,7 @@ describe("the log", function()
       "a.lua:3: the record's field old is nil",
       "a.lua:4: a record has no field Price",
       "a.lua:5: the list of records has no field new",
-      "a.lua:6: the global variable count is reset",
+      "a.lua:6: a call cannot assign the global variable count",
       "a.lua:7: get from Things: ",
       "a.lua:8: db is not a list",
       "a.lua:9: db has no method or field Price",

@@ -26,7 +26,7 @@ local CASES = {
   { '{ type = "L", of = "S?" }', '["a",null]', '["a",1]', "[2]", "be a string (S), but it is a number (N)" },
   { '{ type = "M", of = "N", fields = { s = "S?" } }', '{"a":1,"s":""}', '{"a":null}', ".a",
     "be a number (N), but it is null" },
-  { PEOPLE, '[{"Id":"a","More":1}]', '[{"Id":"a"},{"Tags":[]}]', "[2].Id", "be a string (S), but it is missing" },
+  { PEOPLE, '[{"Id":"a"}]', '[{"Id":"a"},{"Tags":[]}]', "[2].Id", "be a string (S), but it is missing" },
 }
 
 local function call(db, text) return db:call("p", { v = json.decode(text) }) end
@@ -55,19 +55,19 @@ describe("a refined type", function()
   end
 
   it("makes {} a list, and takes null fields out of arguments only", function()
-    local given = '[{"Id":"a","More":{},"Tags":{}},{"Id":"b","Tags":null}]'
+    local given = '[{"Id":"a","Tags":{}},{"Id":"b","Tags":null}]'
     for fields, tags in pairs { ["args = { v = %s }"] = "", ["result = %s"] = ',"Tags":null' } do
       local db <close> = assert(open(fields:format(PEOPLE)))
       assert.are.equal("[]", json.encode(call(db, "{}")))
-      assert.are.equal('[{"Id":"a","More":{},"Tags":[]},{"Id":"b"' .. tags .. "}]", json.encode(call(db, given)))
+      assert.are.equal('[{"Id":"a","Tags":[]},{"Id":"b"' .. tags .. "}]", json.encode(call(db, given)))
     end
   end)
 
-  it("refuses an undeclared field of an argument in the edition, but not of a result", function()
+  it("refuses an undeclared field of an argument", function()
     local db, map = scratch.open { memory = true }, { type = "M", fields = { a = "M" } }
-    assert(db:define { edition = 2027, table = "Calls", partition_key = "Id:N", procedures = {
-      p = { args = { v = map }, result = map, run = function() return { a = {}, b = 1 } end } } })
-    assert.are.equal(1, call(db, '{"a":{"any":1}}').b)
+    assert(db:define { table = "Calls", partition_key = "Id:N", procedures = {
+      p = { args = { v = map }, result = map, run = function() return { a = { b = 1 } } end } } })
+    assert.are.equal(1, call(db, '{"a":{"any":1}}').a.b)
     assert.are.equal("the argument v.b of p is not declared", (select(2, call(db, '{"a":{},"b":1}'))))
   end)
 

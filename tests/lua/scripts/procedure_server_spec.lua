@@ -77,7 +77,7 @@ describe("a function transaction on a server #threads", function()
     { 'db:get("Lines", { id = "a", n = 2 }) and 1 or 0', INSERT, 1 },
     { '#db:batch_get({ Lines = { { id = "a", n = 2 } } }).Lines', INSERT, 1 },
     { 'db:update("Lines", { id = "a", n = 1 }, "ADD v 1", { returns = "ALL_NEW" }).v', CHANGE, 8 },
-    { 'db:delete("Lines", { id = "a", n = 1 }, { condition = "v = 7" }) and 1 or 0', CHANGE, 1 },
+    { 'db:delete("Lines", { id = "a", n = 1 }, { condition = "v = 7", on_failure = "RETURN" }) and 1 or 0', CHANGE, 1 },
     { 'db:count("Lines", { id = "a" })', INSERT, 2 },
     { 'db:count("Lines", { id = "a" })', 'DEL Lines {"id":"a","n":1}', 0 },
     { 'db:count("Lines", { id = "a" }, { filter = "v = 7" })', CHANGE, 1 },

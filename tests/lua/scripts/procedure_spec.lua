@@ -87,10 +87,11 @@ describe("a procedure", function()
   it("goes on after a failed condition or a cancelled inner transaction", function()
     local codes = assert(call [[
       db:put("Things", { id = "a" })
-      local _, _, first = db:put("Things", { id = "a", n = 2 }, { condition = "attribute_not_exists(id)" })
+      local _, _, first = db:put("Things", { id = "a", n = 2 },
+        { condition = "attribute_not_exists(id)", on_failure = "RETURN" })
       local _, _, second, reasons = db:transact { { put = "Things", item = { id = "b" } },
-        { check = "Things", key = { id = "a" }, condition = "n = 2" } }
-      local _, _, third = db:batch_write({ Stamped = { put = { { id = "x", bad = true } } } }, { capacity = {} })
+        { check = "Things", key = { id = "a" }, condition = "n = 2", on_failure = "RETURN" } }
+      local _, _, third = db:put("Stamped", { id = "x", bad = true }, { capacity = {}, on_failure = "RETURN" })
       assert(db:transact { { put = "Things", item = { id = "c" } }, { delete = "Things", key = { id = "a" } } })
       return { first, second, reasons[2].code, third }]])
     scratch.same({ "ConditionalCheckFailedException", "TransactionCanceledException", "ConditionalCheckFailed",
@@ -164,7 +165,7 @@ describe("a procedure", function()
   it("fails the job that calls it, unless it only refuses", function()
     open 'return nil, "no"'
     scratch.write_scripts(scripts, { ["j.lua"] = [[return { jobs = {
-      j = { cron = "@yearly", run = function(db) db:call "p"
+      j = { cron = "@yearly", run = function(db) db:call("p", {}, { on_failure = "RETURN" })
         db:call "typo" end } } }]] })
     assert(db:reload())
     assert_fails("ScriptErrorException", "j.lua:3: no module defines a procedure named typo", db:run_job "j")

@@ -175,7 +175,7 @@ for _, kind in ipairs { "embedded", "ring" } do
         Own = { vector = "V", dimensions = 1, partition_key = "A:S" },
         Made = { partition_key = "M:S", project = function(item) return { M = item.A, N = #(item.Tags or {}) } end },
         Aware = { partition_key = "M:S",
-          project = function(item) return { M = tostring(item.A == perilune.null) } end } }]]))
+          project = function(item) return { M = tostring(item.A == nil) } end } }]]))
       local writes = {}
       for i = 1, 4 do writes[i] = { put = "Nulls", item = { P = "p" .. i, K = 1, A = "a", V = { 1 }, Tags = null } } end
       assert(db:transact(writes))
@@ -185,7 +185,7 @@ for _, kind in ipairs { "embedded", "ring" } do
       for name, count in pairs { Global = 2, Local = 2, Near = 3, Own = 2, Made = 2, Aware = 4 } do
         await_index("Nulls", name, count)
       end
-      at:await("a function sees nulls", function() return db:count("Nulls/Aware", { M = "true" }) == 2 end)
+      at:await("a function sees no nulls", function() return db:count("Nulls/Aware", { M = "true" }) == 2 end)
       assert.are.equal(1, #assert(db:search("Nulls/Near", { 1 }, { where = "attribute_not_exists(A)" })))
       assert(db:update("Nulls", { P = "p2", K = 1 }, 'SET A = "b"'))
       await_index("Nulls", "Own", 3)

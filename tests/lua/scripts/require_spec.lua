@@ -30,8 +30,8 @@ describe("require", function()
 
   it("runs a file once, with its own globals and its name", function()
     local db = open(scratch.scripts {
-      ["things.lua"] = module("local a = require 'lib.a'",
-        "{ a.name, a == require('lib').a, a == require 'lib/a', Leak == nil, require 'lib.deep.empty', require 'z' }"),
+      ["things.lua"] = module("local a = require 'lib.a' local leak = Leak",
+        "{ a.name, a == require('lib').a, a == require 'lib/a', leak == nil, require 'lib.deep.empty', require 'z' }"),
       ["lib/a.lua"] = "Leak = 1 return { name = ... }",
       ["lib/init.lua"] = "return { a = require 'lib.a' }",
       ["lib/deep/empty.lua"] = "",

@@ -120,7 +120,7 @@ describe("a script", function()
       { "huge", "Item size has exceeded the maximum", "ValidationException", "Item size to update has exceeded" },
       { "function", "V: a function cannot be stored" },
       { "wrong index", "Index Key G", "ValidationException", "secondary index key" },
-      { "write", "an item is read%-only" }, { "global", "things%.lua:%d+: attempt to index" }, { "pattern", "." },
+      { "write", "an item is read%-only" }, { "global", "things%.lua:%d+: the variable nil" }, { "pattern", "." },
     } do
       it("that goes wrong leaves nothing behind: " .. case[1], function()
         assert(db:put("Things", { P = "w", Do = "before", G = "g" }))

@@ -23,7 +23,7 @@ local DOUBLING = [[definition.migrations = { { name = "double", run = function(i
   return { P = item.P, N = item.N, Due = item.Due, V = item.V * 2 }
 end } }]]
 local PROJECTION = [[definition.indexes.ByV = { partition_key = "W:N", project = function(item)
-  spin(10)
+  for _ = 1, 3000000 do end -- about 10 ms. It may not read the clock
   return { W = item.V }
 end }]]
 

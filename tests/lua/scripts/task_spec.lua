@@ -261,7 +261,8 @@ describe("a job", function()
     open "jobs = {}"
     fails([[db:put("Things", { Id = 1 }) db:put("Missing", { Id = 1 }) db:put("Things", { Id = 2 })]], "put to Missing")
     assert.same({ 1 }, scratch.list(db:scan "Things", "Id"))
-    assert(run [[assert(not db:put("Things", { Id = 1 }, { condition = "attribute_not_exists(Id)" }))]])
+    assert(run [[assert(not db:put("Things", { Id = 1 },
+      { condition = "attribute_not_exists(Id)", on_failure = "RETURN" }))]])
     scratch.refused("ResourceNotFoundException", "there is no job named k", db:run_job "k")
   end)
 
@@ -280,7 +281,7 @@ describe("a job", function()
     end
     assert.equal(0, db:count "Things")
     assert(run [[db:batch_write { Things = { delete = {} } }
-      db:transact { { check = "Things", key = { Id = 1 }, condition = "n = 1" } }]])
+      db:transact { { check = "Things", key = { Id = 1 }, condition = "n = 1", on_failure = "RETURN" } }]])
   end)
 
   it("fails if a part of a batch is throttled", function()

@@ -37,6 +37,7 @@ return { table = "Rooms", partition_key = "Id:S", ttl = "Ends", procedures = {
   random = function(db) return { math.random(1 << 40), db:get("Rooms", { Id = "none" }) } end,
 } }]] }
 
+local RETURN = { on_failure = "RETURN" }
 local LONG, ITEM = { wait_ms = 600000 }, { Id = "written" }
 local WRITES = {
   put = { "Rooms", ITEM }, update = { "Rooms", ITEM, "ADD N 1", { returns = "ALL_NEW" } }, delete = { "Rooms", ITEM },
@@ -82,16 +83,17 @@ for _, way in ipairs { "embedded", "server #threads", "cache", "cluster #long", 
       assert(db:put("Rooms", { Id = "shut", Closed = 5 }))
       for name in ("topic echo refuses declines garbled typed large nested fails missing"):gmatch "%S+" do
         for _, args in ipairs { { id = "shut" }, { id = "none", n = perilune.number(("7"):rep(38)) } } do
-          assert.are.same(table.pack(db:call(name, args)), table.pack(db:read(name, args)))
+          assert.are.same(table.pack(db:call(name, args)), table.pack(db:read(name, args, RETURN)))
         end
       end
-      assert.matches("Nesting", (select(2, db:read("nested", { levels = 32 }))))
+      assert.matches("Nesting", (select(2, db:read("nested", { levels = 32 }, RETURN))))
       assert.are.same({ a = 1 }, db:pipeline(function(p) p:read("echo", { a = 1 }) end)[1][1])
     end)
 
     it("cannot write, even inside pcall", function()
       for method, with in pairs(WRITES) do
-        assert.matches("a live read cannot write", (select(2, db:read("writes", { method = method, with = with }))))
+        assert.matches("a live read cannot write",
+          (select(2, db:read("writes", { method = method, with = with }, RETURN))))
       end
       assert.is_nil(db:get("Rooms", ITEM, { consistent = true }))
     end)
@@ -125,7 +127,7 @@ for _, way in ipairs { "embedded", "server #threads", "cache", "cluster #long", 
       assert.error_matches(function() db:subscribe("echo", {}, { token = "t" }) end, "no option 'token'")
       assert.error_matches(function() db:subscribe("echo", {}, { from = 1 }) end, "from: expected a string")
       assert.error_matches(function() db:subscribe("echo", {}, { wait_ms = -1 }) end, "wait_ms: expected an integer")
-      assert.error_matches(function() db:read("echo", {}, LONG) end, "takes no options")
+      assert.error_matches(function() db:read("echo", {}, LONG) end, "takes only the option")
     end)
 
     if kind == "embedded" then return end

@@ -252,7 +252,7 @@ describe("a database", function()
       assert.are.equal(i, db:get("Things", { P = "p" }).V)
     end
     assert(db:drop_table "Things")
-    local _, _, code = db:get("Things", { P = "p" })
+    local _, _, code = db:get("Things", { P = "p" }, { on_failure = "RETURN" })
     assert.are.equal("ResourceNotFoundException", code)
   end)
 

@@ -46,7 +46,7 @@ local function program(db, args)
   step()
   return sum, args.counts_steps and steps or nil
 end
-return { $EDITION procedures = { p$ID = program, other$ID = function() return $OTHER end, typed$ID = {
+return { procedures = { p$ID = program, other$ID = function() return $OTHER end, typed$ID = {
   args = { epoch = { type = "N", integer = true }, ending = { type = "S", one_of = { "right", "wrong", "refusal" } },
     on_worker = "BOOL?", warm = "BOOL?", at = "N?", counts_steps = "BOOL?" },
   result = { type = "L", of = { type = "N", min = 0 } },
@@ -178,8 +178,7 @@ function programs.generate(id)
   locals[#locals + 1] = trait.locals
   return {
     [("p%d.lua"):format(id)] = MODULE:gsub("%$(%u+)",
-      { ID = id, BODY = body, LOCALS = table.concat(locals, "\n"), OTHER = trait.other or "1",
-        EDITION = id % 2 == 0 and "edition = 2027," or "" }),
+      { ID = id, BODY = body, LOCALS = table.concat(locals, "\n"), OTHER = trait.other or "1" }),
     [("lib/shared_%d.lua"):format(id)] = "return {}",
     [("lib/late_%d.lua"):format(id)] = "return {}",
   }

@@ -26,7 +26,7 @@ write_programs.TABLES = {
 write_programs.INDEXES = { "Indexed/ByV", "Indexed/ByG", "Typed/ByV", "Unique/ByG", "Computed/ByV" }
 
 local MODULE = [[
-return { $EDITION procedures = { w$ID = function(db, args)
+return { procedures = { w$ID = function(db, args)
   if args.warm then return db:delete("Unique", { P = $ID, N = -2 }, { returns = "ALL_OLD" }) and 1 end
   if args.on_worker then db:count("Empty", nil, { unvalidated = true }) end
   local P, i, seen, used = $ID, args.i, perilune.list {}, {}
@@ -108,7 +108,7 @@ local MISTAKES = { "forgotten = i", "see(misspelt)", 'db:count("Plain", { P = P 
   'pcall(db.update, db, "Plain", { P = P, N = 1 }, { add = {}, remove = { "a.b", "c.d" } })',
   'db:delete("Plain", { P = P, N = 1 }, { on_failure = "RETURN" })' }
 
-local function adapt_to_edition(lines)
+local function vary(lines)
   for n, line in ipairs(lines) do
     lines[n] = line:gsub("()condition =", function(at)
       return not line:find("on_failure", at) and math.random(3) > 1 and 'on_failure = "RETURN", condition =' or nil
@@ -119,21 +119,19 @@ local function adapt_to_edition(lines)
 end
 
 --- The files of the tables and of the procedures w1 to w`count`. Most programs keep to tables that allow eager runs.
----@param edition? integer of all modules. Each call then first puts the item -100 - i into Plain
-function write_programs.generate(seed, count, edition)
-  local field = edition and ("edition = %d,"):format(edition) or ""
+-- Each call first puts the item -100 - i into Plain
+function write_programs.generate(seed, count)
   local files = { ["empty.lua"] = 'return { table = "Empty", partition_key = "P:N" }' }
   for name, fields in pairs(write_programs.TABLES) do
-    files[name .. ".lua"] = ("return { %s table = %q, %s, %s }"):format(field, name, KEYS, fields)
+    files[name .. ".lua"] = ("return { table = %q, %s, %s }"):format(name, KEYS, fields)
   end
   math.randomseed(seed)
   for id = 1, count do
     local usual, lines = { "Plain", "Indexed", "Hooked", "Typed" }, {}
     local tables = { pick(usual), pick(usual), id % 4 == 0 and pick { "Unique", "Computed" } or nil }
     for n = 1, math.random(2, 9) do lines[n] = fill("$STATEMENT", tables) end
-    if edition then adapt_to_edition(lines) end
-    files["w" .. id .. ".lua"] = MODULE:gsub("%$(%u+)",
-      { ID = id, EDITION = field, BODY = table.concat(lines, "\n  ") })
+    vary(lines)
+    files["w" .. id .. ".lua"] = MODULE:gsub("%$(%u+)", { ID = id, BODY = table.concat(lines, "\n  ") })
   end
   return files
 end

@@ -132,7 +132,10 @@ end
 -- How each kind is called, and what its first result becomes.
 local CALLS = {
   put = function(db, o, options) return db:put(o.table, give_item(o.item), options) end,
-  get = function(db, o, options) return db:get(o.table, give_item(o.key), options) end,
+  get = function(db, o, options)
+    options.on_failure = "RETURN"
+    return db:get(o.table, give_item(o.key), options)
+  end,
   delete = function(db, o, options) return db:delete(o.table, give_item(o.key), options) end,
   update = function(db, o, options) return db:update(o.table, give_item(o.key), o.update, options) end,
   query = function(db, o, options)

@@ -51,26 +51,41 @@ end
 
 local COMPARATORS = { "=", "<>", "<", "<=", ">", ">=" }
 
-function expressions:operand()
-  local pick = math.random(10)
-  if pick <= 5 then
-    return (self:path())
-  elseif pick == 6 then
-    return "size(" .. self:path() .. ")"
-  end
-  return self:value(percent(60) and { N = one_of(values.SMALL) } or values.any(1))
-end
-
 local function like(self, top)
   return self:value(percent(85) and values.like(self.table, top) or values.any(1))
 end
 
+-- Only the DynamoDB API allows a bare name as a value, text as a name, `<> null`, and a list as the only operand of IN.
+local function draw_except(kinds, draw)
+  local value
+  repeat value = draw() until not kinds[next(value)]
+  return value
+end
+
+local function like_except(self, top, kinds)
+  return self:value(draw_except(kinds, function()
+    return percent(85) and values.like(self.table, top) or values.any(1)
+  end))
+end
+
+function expressions:operand(is_first)
+  local pick = math.random(10)
+  if pick <= 5 then
+    return is_first and self:path() or self:place(self.names, "#", one_of(TOPS))
+  elseif pick == 6 then
+    return "size(" .. self:path() .. ")"
+  end
+  return self:value(draw_except({ NULL = true, S = is_first }, function()
+    return percent(60) and { N = one_of(values.SMALL) } or values.any(1)
+  end))
+end
+
 local SIMPLE = {
   function(self)
-    local path, top = self:path()
-    return ("%s %s %s"):format(path, one_of(COMPARATORS), like(self, top))
+    local comparator, path, top = one_of(COMPARATORS), self:path()
+    return ("%s %s %s"):format(path, comparator, like_except(self, top, { NULL = comparator == "<>" }))
   end,
-  function(self) return ("%s %s %s"):format(self:operand(), one_of(COMPARATORS), self:operand()) end,
+  function(self) return ("%s %s %s"):format(self:operand(true), one_of(COMPARATORS), self:operand()) end,
   function(self)
     local path, top = self:path()
     return ("%s BETWEEN %s AND %s"):format(path, like(self, top), like(self, top))
@@ -78,7 +93,7 @@ local SIMPLE = {
   function(self)
     local path, top = self:path()
     local list = {}
-    for i = 1, math.random(3) do list[i] = like(self, top) end
+    for i = 1, math.random(2, 3) do list[i] = like(self, top) end
     return ("%s IN (%s)"):format(path, table.concat(list, ", "))
   end,
   function(self) return ("attribute_exists(%s)"):format(self:path()) end,
@@ -285,21 +300,21 @@ local CONDITION_MISTAKES = {
   function(self) return "A = = " .. self:value { N = "1" } end,
   function() return "size(A)" end,
   function() return "A IN ()" end,
-  function() return "#none = A" end,
+  function() return "#none = size(A)" end,
   function() return "A = :none" end,
   function(self) return "M.true = " .. self:value { N = "1" } end,
   function(self) return "begins_with(A, " .. self:value { N = "1" } .. ")" end,
-  function(self) return "begins_with(A, A, " .. self:value { S = "1" } .. ")" end,
-  function(self) return "attribute_exists(" .. self:value { S = "1" } .. ")" end,
+  function(self) return "begins_with(A, size(A), " .. self:value { S = "1" } .. ")" end,
+  function(self) return "attribute_exists(" .. self:value { N = "1" } .. ")" end,
   function(self) return "attribute_type(A, " .. self:value { N = "1" } .. ")" end,
   function(self) return "A < " .. self:value { BOOL = true } end,
   function(self) return self:value { N = "1" } .. " = " .. self:value { N = "1" } end,
-  function() return "A = A" end,
+  function(self) return "A = " .. self:place(self.names, "#", "A") end,
   function(self) return "((A = " .. self:value { N = "1" } .. "))" end,
   function(self) return "A[0 = " .. self:value { N = "1" } end,
   function() return "A" end,
   function() return "NOT" end,
-  function() return "contains(A, A)" end,
+  function(self) return "contains(A, " .. self:place(self.names, "#", "A") .. ")" end,
   function() return "A ~ T" end,
   function(self) return ("A = " .. self:value { N = "1" }):rep(330, " OR ") end, -- too long, or too many operators
   function(self) return ("A=" .. self:value { N = "1" }):rep(301, " OR ") end,

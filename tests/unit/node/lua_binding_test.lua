@@ -50,7 +50,7 @@ end, function()
 end)
 
 scenario("get", function()
-  return db:get("Things", { P = "a1" }, { project = "P, Doc.list[0]" })
+  return db:get("Things", { P = "a1" }, { project = "P, Doc.list[0]", on_failure = "RETURN" })
 end)
 
 scenario("update", function()

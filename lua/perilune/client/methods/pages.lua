@@ -45,7 +45,9 @@ function pages.search(source, vector, given)
   given = search_options(given)
   local placeholders, where = clauses.placeholders(given), key_condition.inherit(given.where)
   contents.check(where, "where")
-  if type(where) == "table" and next(where) == nil then where = nil end
+  if type(where) == "table" and next(where) == nil then
+    failure.misuse "where is empty: check whether its value is nil. To search all items, leave out where"
+  end
   local condition = where and key_condition.expression(where, given, placeholders, "SearchConditionExpression")
   local json = encode.value(vector, "vector")
   if not json:find "^%[" then

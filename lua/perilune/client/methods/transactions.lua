@@ -24,7 +24,7 @@ local ACTIONS = {
   get = options.accepting "names project get key",
 }
 local transact_options, eval_options = options.accepting "capacity token", options.accepting "token"
-local call_options = options.accepting "token wait_ms on_failure"
+local call_options = options.accepting("token wait_ms on_failure", { "DUPLICATE", "RETURN" })
 
 ---@return string verb a key of ACTIONS
 local function verb_of(action, place)
@@ -144,7 +144,6 @@ end
 function transactions.call(name, args, given)
   given = call_options(given)
   local request = call_request("CALL " .. syntax.name(name, "procedure's name"), args, given, call_results)
-  if given.on_failure == "ALL_OLD" then failure.misuse "on_failure: expected one of DUPLICATE; got ALL_OLD" end
   if given.on_failure then request.line, request.detail = request.line .. " ELSE DUPLICATE", reply.item end
   request.asks_for_refusal = not request.detail
   request.wait_ms, request.sends_wait = given.wait_ms, (given.wait_ms or 0) > 0

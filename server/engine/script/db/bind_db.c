@@ -189,6 +189,20 @@ static void call_failed(lua_State *L, struct pl_call *call, int rc)
     lua_error(L);
 }
 
+const struct pl_table *pl_db_find_table(const struct pl_db_callbacks *callbacks, struct pl_bytes name)
+{
+    return callbacks == NULL || callbacks->tables == NULL
+               ? NULL
+               : pl_tables_find(callbacks->tables(callbacks->state), name);
+}
+
+static const struct pl_table *find_table(const struct pl_call *call, struct pl_bytes name)
+{
+    const struct pl_db_request *request = call->owner;
+
+    return pl_db_find_table(request->db->callbacks, name);
+}
+
 static void end(struct pl_call *call)
 {
     struct pl_db_request *request = call->owner;
@@ -204,9 +218,13 @@ static void end(struct pl_call *call)
     db->spare = request;
 }
 
-static const struct pl_call_engine engine = {
-    .begin = begin, .run = run, .end = end, .refused = refused, .failed = failed, .call_failed = call_failed
-};
+static const struct pl_call_engine engine = { .begin = begin,
+                                              .run = run,
+                                              .end = end,
+                                              .refused = refused,
+                                              .failed = failed,
+                                              .call_failed = call_failed,
+                                              .find_table = find_table };
 
 /* ---- db --------------------------------------------------------------------------------------------- */
 
@@ -217,18 +235,14 @@ static const struct pl_call_engine engine = {
 /* ipairs(db) would find nothing, so a trigger with swapped arguments would use up its records. */
 static int read_absent_method(lua_State *L)
 {
-    static const char before[] = "db has no method or field ", after[] = ": check the name; " ARGUMENTS;
-
     if (lua_type(L, 2) == LUA_TNUMBER) {
         lua_pushliteral(L, "db is not a list: " ARGUMENTS);
         return lua_error(L);
     }
     if (lua_type(L, 2) != LUA_TSTRING || pl_edition_is_in_rock(L))
         return 0;
-    if (pl_edition_is_on(L))
-        pl_edition_raise(L, before, lua_tostring(L, 2), after);
-    pl_diagnostics_warn(L, before, lua_tostring(L, 2), after);
-    return 0;
+    return pl_edition_raise(L, "db has no method or field ", lua_tostring(L, 2),
+                            ": check the name; " ARGUMENTS);
 }
 
 void pl_db_guard_methods(lua_State *L)
@@ -258,8 +272,8 @@ static int64_t check_time_ms(lua_State *L, int arg)
         ms++;
     luaL_argcheck(L, !isnan(ms), arg, "the time is not a number");
     if (ms > 0 && ms < earliest_ms)
-        pl_edition_raise_or_warn(L, "db:wait takes a time, and this one is in 1970: to wait for N seconds, "
-                                    "use db:wait(perilune.now() + N)");
+        pl_edition_raise(L, "db:wait takes a time, and this one is in 1970", "",
+                         ": to wait for N seconds, use db:wait(perilune.now() + N)");
     return ms < 1 ? 1 : (int64_t)(ms < latest_ms ? ms : latest_ms);
 }
 

@@ -4,6 +4,7 @@
 
 #include "engine/script/sandbox/loan.h"
 #include "model/operation.h"
+#include "model/tables.h"
 
 #include <lua.h>
 
@@ -31,6 +32,8 @@ struct pl_db_callbacks {
      */
     const char *(*call_failed)(void *state, const struct pl_operation *call, int rc,
                                struct pl_call_site site);
+    /** The newest tables, good until the next request. May be NULL. */
+    const struct pl_tables *(*tables)(void *state);
     /** db:wait(), with its time or 0. True: the function must end. NULL unless it is a procedure. */
     bool (*wait)(void *state, int64_t until_ms);
     void *state;
@@ -60,6 +63,9 @@ void pl_db_guard_methods(lua_State *L);
 
 /** The method db:wait([time]). True: the caller must end the function. `callbacks` may be NULL. Raises outside a procedure. */
 bool pl_db_wait(lua_State *L, const struct pl_db_callbacks *callbacks);
+
+/** The table of this name, or NULL. `callbacks` may be NULL. */
+const struct pl_table *pl_db_find_table(const struct pl_db_callbacks *callbacks, struct pl_bytes name);
 
 /** Refuse a call with `wait_ms` that a function makes, because it would hold that function's thread. */
 int pl_db_refuse_waiting_call(struct pl_operation *call);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/db/call.h"
 
+#include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/metafields.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_flat.h"
 #include "engine/script/values/bind_refusal.h"
+#include "engine/script/values/bind_stored.h"
 #include "engine/script/values/bind_value.h"
 #include "model/exceeded.h"
 
@@ -94,6 +96,22 @@ struct pl_call_site pl_call_site_of(lua_State *L)
     return (struct pl_call_site){ pl_str(""), 0 };
 }
 
+const struct pl_table *pl_call_table(const struct pl_call *call, const struct pl_operation *op)
+{
+    return call->engine->find_table(call, op->asked.table_name);
+}
+
+void pl_call_push_item(lua_State *L, const struct pl_call *call, const struct pl_operation *op,
+                       struct pl_item item)
+{
+    pl_item_push_copy(L, item);
+    if (op->name == PL_OP_GET && op == call->op)
+        pl_spelling_watch_item(L);
+    /* An item without the byte that is the type of a null needs no search for its table. */
+    if (item.bytes.len > 0 && memchr(item.bytes.data, PL_TYPE_NULL, item.bytes.len) != NULL)
+        pl_stored_hide_nulls(L, pl_call_table(call, op), item);
+}
+
 int pl_call_fail(lua_State *L, int rc, const struct pl_reason *why)
 {
     struct pl_reason room;
@@ -117,7 +135,7 @@ int pl_call_fail_reply(lua_State *L, struct pl_call *call, int rc)
 
     call->engine->failed(L, call, rc);
     if (!call->lost && call->op->reply.has_item) {
-        pl_item_push_copy(L, call->op->reply.item);
+        pl_call_push_item(L, call, call->op, call->op->reply.item);
         count++;
     } else if (!call->lost && !call->op->asked.return_old_on_failure &&
                pl_operation_duplicate(call->op) != NULL) {
@@ -126,6 +144,13 @@ int pl_call_fail_reply(lua_State *L, struct pl_call *call, int rc)
     }
     pl_call_end(call);
     return count;
+}
+
+int pl_call_raise_reply(lua_State *L, struct pl_call *call, int rc)
+{
+    int count = pl_call_fail_reply(L, call, rc);
+
+    return luaL_error(L, "%s: %s", lua_tostring(L, 2 - count), lua_tostring(L, 1 - count));
 }
 
 void pl_call_refused(lua_State *L, struct pl_call *call, int rc)

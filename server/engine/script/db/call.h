@@ -31,6 +31,7 @@ struct pl_call {
     bool lost;                  /* it is still running, so its reply must not be read */
     bool skips_blind_writes;    /* see struct pl_db_callbacks */
     bool is_of_procedure;
+    bool is_of_program;  /* the own code of an embedding program makes it, outside of any transaction */
     const void *db_type; /* the engine's, kept from one call to the next */
     uint64_t good_conditions
         [PL_CALL_GOOD_CONDITIONS]; /* hashes of texts that call_mistakes.c has checked, also kept */
@@ -52,6 +53,8 @@ struct pl_call_engine {
     void (*failed)(lua_State *L, struct pl_call *call, int rc);
     /** A db:call with `on_failure` has failed. Raises if the function may catch that. NULL: a program gets results instead. */
     void (*call_failed)(lua_State *L, struct pl_call *call, int rc);
+    /** For pl_call_table(). */
+    const struct pl_table *(*find_table)(const struct pl_call *call, struct pl_bytes name);
     /** db:transact(function). NULL: only an embedding program has it. */
     lua_CFunction transact;
 };
@@ -66,6 +69,13 @@ int pl_call_run(lua_State *L, struct pl_call *call);
 /** The line of Lua that called the running method. The file's name is good until the method returns. */
 struct pl_call_site pl_call_site_of(lua_State *L);
 
+/** The table of the call's request or of its child `op`, if a function makes the request. Otherwise NULL. */
+const struct pl_table *pl_call_table(const struct pl_call *call, const struct pl_operation *op);
+
+/** Push a copy of an item that `op` has read. A function does not see its optional nulls (bind_stored.h). */
+void pl_call_push_item(lua_State *L, const struct pl_call *call, const struct pl_operation *op,
+                       struct pl_item item);
+
 /** End the call now, instead of when its box is collected or used again. */
 void pl_call_end(struct pl_call *call);
 
@@ -77,6 +87,9 @@ int pl_call_fail(lua_State *L, int rc, const struct pl_reason *why);
  * is pushed too.
  */
 int pl_call_fail_reply(lua_State *L, struct pl_call *call, int rc);
+
+/** Raise the call's own failure, with its code before the sentence. Ends the call. */
+int pl_call_raise_reply(lua_State *L, struct pl_call *call, int rc);
 
 /** Call this first for a write that asks for no result: the refusal may count as a failure of the program. */
 void pl_call_refused(lua_State *L, struct pl_call *call, int rc);

@@ -82,7 +82,7 @@ static int walk_writes(lua_State *L, struct batch *batch, struct pl_bytes table)
     static const char *const fields[] = { "put", "delete", NULL };
     int rc = 0, writes = lua_gettop(L);
 
-    pl_contents_warn_misspelled(L, writes, fields);
+    pl_contents_refuse_misspelled(L, writes, fields);
     pl_contents_inherit(L, writes, fields);
     if (!lua_istable(L, writes))
         refuse_type(L, "batch_write: expected { put = {..}, delete = {..} } for", table);
@@ -228,7 +228,7 @@ static int batch_get(lua_State *L)
         table = call->op->children[child].asked.table_name;
         lua_pushlstring(L, table.data, table.len);
         lua_rawget(L, -2);
-        pl_item_push_copy(L, item);
+        pl_call_push_item(L, call, &call->op->children[child], item);
         lua_rawseti(L, -2, (lua_Integer)lua_rawlen(L, -2) + 1);
         lua_pop(L, 1);
     }
@@ -255,7 +255,7 @@ static int batch_write(lua_State *L)
         pl_call_end(call);
         return rc;
     }
-    if (rc != 0 && !pl_options_handle_refusal(L, OPTIONS))
+    if (rc != 0)
         pl_call_refused(L, call, rc);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);

@@ -4,7 +4,6 @@
 #include "engine/script/db/call_options.h"
 #include "engine/script/db/call_update.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/spelling.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
 
@@ -30,10 +29,8 @@ static int take(lua_State *L, struct pl_call *call, int argument, int options, u
 
 static int fail_write(lua_State *L, struct pl_call *call, int options, int rc)
 {
-    if (!pl_options_handle_refusal(L, options))
+    if (!pl_options_ask_back(L, options) || !pl_options_expect_failure(L, options, call->op, rc))
         pl_call_refused(L, call, rc);
-    else if (rc == PL_EREJECTED)
-        call->op->asked.expects_refusal = pl_options_have_on_failure(L, options);
     return pl_call_fail_reply(L, call, rc);
 }
 
@@ -46,7 +43,7 @@ static int answer_write(lua_State *L, struct pl_call *call, int options, int rc)
         return fail_write(L, call, options, rc);
     pl_options_charge(L, options, call);
     if (call->op->reply.has_item)
-        pl_item_push_copy(L, call->op->reply.item);
+        pl_call_push_item(L, call, call->op, call->op->reply.item);
     else if (call->op->asked.returns != PL_RETURN_NONE)
         lua_newtable(L);
     else
@@ -104,28 +101,38 @@ static int update(lua_State *L)
     return answer_write(L, call, 5, rc);
 }
 
-/* The item; only nil when there is none. */
-static int get(lua_State *L)
+/* A function ends after a failed read, but a program could take the nil for a missing item. */
+static int get_item(lua_State *L, bool may_raise)
 {
     struct pl_call *call;
     int rc;
 
     pl_diagnostics_take_arguments(L, 4);
     call = pl_call_begin(L, 1, PL_OP_GET);
-    rc = take(L, call, 3, 4, PL_LUA_READING);
+    rc = take(L, call, 3, 4, PL_LUA_READING | PL_LUA_BIT(ON_FAILURE));
     if (rc == 0)
         rc = pl_call_run(L, call);
+    if (rc != 0 && may_raise && call->is_of_program && !pl_options_have_on_failure(L, 4))
+        return pl_call_raise_reply(L, call, rc);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
     pl_options_charge(L, 4, call);
-    if (call->op->reply.has_item) {
-        pl_item_push_copy(L, call->op->reply.item);
-        pl_spelling_watch_item(L);
-    } else {
+    if (call->op->reply.has_item)
+        pl_call_push_item(L, call, call->op, call->op->reply.item);
+    else
         lua_pushnil(L);
-    }
     pl_call_end(call);
     return 1;
+}
+
+static int get(lua_State *L)
+{
+    return get_item(L, true);
+}
+
+int pl_call_get_in_pipeline(lua_State *L)
+{
+    return get_item(L, false);
 }
 
 const luaL_Reg pl_item_methods[] = {

@@ -18,4 +18,7 @@ int pl_call_search(lua_State *L);
 /** db:eval. It is in no list, because modules must not load code. */
 int pl_call_eval(lua_State *L);
 
+/** db:get, but it returns its failure without `on_failure` too. */
+int pl_call_get_in_pipeline(lua_State *L);
+
 #endif

@@ -9,49 +9,24 @@
 
 enum { NAME_SHOWN_MAX = 100 };
 
-/* Only a line's first such text is parsed again, because a module may rightly compare two attributes in every call. */
-static int advise_on_condition(lua_State *L, const char *option, struct pl_bytes text)
-{
-    struct pl_reason mistake, rest;
-    int rc;
-
-    if (!pl_edition_is_new_place(L, "bare name"))
-        return 0;
-    rc = pl_condition_find_mistake(text, true, &mistake);
-    if (rc != PL_CONDITION_NAME_AS_VALUE)
-        return rc < 0 ? rc : 0;
-    pl_reason_set(&rest, 0, ": %s", mistake.text);
-    pl_edition_raise_or_advise(L, "", option, rest.text);
-    return 0;
-}
-
 int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *option, struct pl_bytes text)
 {
-    bool is_on = pl_edition_is_on(L), is_strict = is_on || pl_edition_advises(L);
-    uint64_t hash = XXH3_64bits(text.data, text.len) + is_strict;
+    uint64_t hash = XXH3_64bits(text.data, text.len);
     uint64_t *known = &call->good_conditions[hash % PL_CALL_GOOD_CONDITIONS];
     struct pl_reason mistake, message;
     int rc;
 
     if (*known == hash)
         return 0;
-    if (*known == ~hash && !is_on) /* it is good only without the edition */
-        return advise_on_condition(L, option, text);
-    rc = pl_condition_find_mistake(text, is_strict, &mistake);
+    rc = pl_condition_find_mistake(text, &mistake);
     if (rc == 0)
         *known = hash;
-    if (rc == PL_CONDITION_NAME_AS_VALUE && is_strict && !is_on &&
-        (rc = pl_condition_find_mistake(text, false, &mistake)) == 0) {
-        *known = ~hash;
-        return advise_on_condition(L, option, text);
-    }
     if (rc <= 0)
         return rc;
     pl_reason_set(&message, 0, "%s: %s", option, mistake.text);
-    if (rc == PL_CONDITION_CONSTANT)
-        pl_diagnostics_warn_caller(L, message.text);
-    else if (is_on || pl_edition_is_new_place(L, option))
-        pl_edition_raise_or_warn(L, message.text);
+    if (rc == PL_CONDITION_MISTAKE)
+        return pl_edition_raise(L, message.text, "", "");
+    pl_diagnostics_warn_caller(L, message.text);
     return 0;
 }
 
@@ -60,19 +35,17 @@ void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, 
 {
     struct pl_reason message;
 
-    if (!pl_edition_is_on(L) && !pl_edition_is_new_place(L, field))
-        return;
     name = pl_bytes_shortened(name, NAME_SHOWN_MAX);
     pl_reason_set(
         &message, 0,
         "%s: \"%.*s\" is one name here, and not a path: use the string \"%s%.*s%s\" instead of a table. "
         "If it is one name, write #name in that string, and pass it in names",
         field, (int)name.len, name.data, before, (int)name.len, name.data, after);
-    pl_edition_raise_or_warn(L, message.text);
+    pl_edition_raise(L, message.text, "", "");
 }
 
 void pl_call_refuse_on_failure(lua_State *L)
 {
-    pl_edition_raise_or_advise(L, "on_failure has no effect on a write that nothing checks", "",
-                               ": add a condition, or capacity = {} if only before_write can refuse it");
+    pl_edition_raise(L, "on_failure has no effect on a write that nothing checks", "",
+                     ": add a condition, or capacity = {} if only before_write can refuse it");
 }

@@ -4,10 +4,7 @@
 
 #include "engine/script/db/call.h"
 
-/**
- * Arguments of `db` that are valid, but do something else than they seem to. These functions raise an error in the edition
- * (edition.h), and otherwise warn once for each line.
- */
+/** Arguments of `db` that are valid, but do something else than they seem to. These functions raise an error for them. */
 
 /** Check the text of the option "condition" or "filter". PL_ENOMEM. */
 int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *option, struct pl_bytes text);
@@ -23,7 +20,7 @@ static inline bool pl_name_looks_like_path(struct pl_bytes name)
 void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, const char *before,
                          const char *after);
 
-/** pl_edition_raise_or_advise() for `on_failure` on a write whose refusal cannot be returned. */
+/** For `on_failure` on a write whose refusal cannot be returned. */
 void pl_call_refuse_on_failure(lua_State *L);
 
 #endif

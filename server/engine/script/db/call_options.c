@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/db/call_options.h"
 
+#include "base/feature.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_mistakes.h"
 #include "engine/script/diagnostics/edition.h"
@@ -331,18 +332,17 @@ static enum pl_select take_select(lua_State *L)
 }
 
 /* Only a client of a server has to ask for the duplicate. */
-static bool asks_for_old_item(lua_State *L, const struct pl_operation *op)
+static void take_on_failure(lua_State *L, struct pl_call *call)
 {
-    static const char *const words[] = { "ALL_OLD", "DUPLICATE", NULL };
-    static const char *const of_edition[] = { "ALL_OLD", "DUPLICATE", "RETURN", NULL };
-    bool has_old = op->name != PL_OP_CALL;
+    enum { ALL_OLD, ANY, DUPLICATE, RETURN };
+    static const char *const words[] = { "ALL_OLD", "ANY", "DUPLICATE", "RETURN", NULL };
+    struct pl_operation *op = call->op;
+    uint32_t first = op->name == PL_OP_GET ? RETURN : op->name == PL_OP_CALL ? DUPLICATE : ALL_OLD;
+    uint32_t choice = first + take_choice(L, "on_failure", words + first);
 
-    /* "RETURN" works everywhere, so that code can be shared. The message without the edition is a released one. */
-    if (lua_type(L, -1) == LUA_TSTRING && strcmp(lua_tostring(L, -1), "RETURN") == 0)
-        return false;
-    if (has_old && pl_edition_is_on(L))
-        return take_choice(L, "on_failure", of_edition) == 0;
-    return take_choice(L, "on_failure", has_old ? words : words + 1) == 0 && has_old;
+    op->asked.return_old_on_failure = choice == ALL_OLD;
+    if (choice == ANY && !call->is_of_program)
+        op->features |= PL_FEATURE_RELEASE_7; /* a leader of 0.6.0 would fail the function */
 }
 
 /* The units go into the table on top without its metamethods, which are all that protects a library or frozen globals. */
@@ -383,7 +383,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.returns = take_returns(L);
         break;
     case PL_LUA_ON_FAILURE:
-        op->asked.return_old_on_failure = asks_for_old_item(L, op);
+        take_on_failure(L, call);
         break;
     case PL_LUA_PROJECT:
         pl_contents_check(L, -1, "project");
@@ -506,7 +506,7 @@ bool pl_options_inherit(lua_State *L, int index, uint32_t allowed)
         return false;
     lua_pop(L, 1);
     list_words(allowed | PL_LUA_BIT(CONDITION) | PL_LUA_BIT(FILTER), names);
-    pl_contents_warn_misspelled(L, index, names);
+    pl_contents_refuse_misspelled(L, index, names);
     list_words(allowed, names);
     return pl_contents_inherit(L, index, names);
 }
@@ -537,9 +537,9 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
     if (has_defaults) /* they serve many calls, so one without effect here is no mistake */
         return check_segment(L, index, call);
     if (call->op->asked.condition_args != NULL && call->op->asked.condition_name.len == 0)
-        pl_edition_raise_or_warn(
-            L, "args is ignored without a named condition: add condition = \"@name\", or use values");
-    if (has_on_failure && pl_write_is_blind(call->op))
+        pl_edition_raise(L, "args is ignored without a named condition", "",
+                         ": add condition = \"@name\", or use values");
+    if (has_on_failure && pl_write_is_blind(call->op) && !call->is_of_program)
         pl_call_refuse_on_failure(L);
     return check_segment(L, index, call);
 }
@@ -567,9 +567,20 @@ bool pl_options_have_on_failure(lua_State *L, int index)
     return has;
 }
 
-bool pl_options_handle_refusal(lua_State *L, int index)
+static bool is_refused_by_before_write(const struct pl_operation *write, int rc)
 {
-    return pl_options_ask_back(L, index) && (!pl_edition_is_on(L) || pl_options_have_on_failure(L, index));
+    return rc == PL_EREJECTED && write->reply.duplicate == NULL && !write->reply.is_of_condition;
+}
+
+bool pl_options_expect_failure(lua_State *L, int index, const struct pl_operation *write, int rc)
+{
+    int top = lua_gettop(L), options = lua_absindex(L, index);
+    bool expects = lua_istable(L, options) && lua_getfield(L, options, "on_failure") == LUA_TSTRING &&
+                   (!is_refused_by_before_write(write, rc) || strcmp(lua_tostring(L, -1), "ANY") == 0 ||
+                    lua_getfield(L, options, "condition") == LUA_TNIL);
+
+    lua_settop(L, top);
+    return expects;
 }
 
 /* ---- capacity --------------------------------------------------------------------------------------- */

@@ -79,8 +79,11 @@ bool pl_options_ask_back(lua_State *L, int index);
 
 bool pl_options_have_on_failure(lua_State *L, int index);
 
-/** True if the function may go on after such a write was refused. In the edition that also takes `on_failure`. */
-bool pl_options_handle_refusal(lua_State *L, int index);
+/**
+ * True if the options' `on_failure` covers the failure `rc` of `write`. A refusal by before_write must not pass for a failed
+ * condition, so a write with a condition needs "ANY" for it.
+ */
+bool pl_options_expect_failure(lua_State *L, int index, const struct pl_operation *write, int rc);
 
 /** Add what the call used to the table in `options.capacity`, if there is one. */
 void pl_options_charge(lua_State *L, int index, const struct pl_call *call);

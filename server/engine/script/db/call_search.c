@@ -4,6 +4,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/edition.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
@@ -18,6 +19,16 @@ enum {
                 PL_LUA_BIT(VALUES) | PL_LUA_BIT(UNVALIDATED),
 };
 
+/* The table is on top of the stack. */
+static void refuse_empty_where(lua_State *L)
+{
+    lua_pushnil(L);
+    if (lua_next(L, -2) == 0)
+        pl_edition_raise(L, "where is empty", "",
+                         ": check whether its value is nil. To search all items, leave out where");
+    lua_pop(L, 2);
+}
+
 /* It has the forms of a query's key condition. */
 static int take_where(lua_State *L, struct pl_call *call)
 {
@@ -31,6 +42,8 @@ static int take_where(lua_State *L, struct pl_call *call)
     }
     if (type != LUA_TNIL && type != LUA_TTABLE && type != LUA_TSTRING)
         luaL_error(L, "where: expected a table or a string, got a %s", lua_typename(L, type));
+    if (type == LUA_TTABLE)
+        refuse_empty_where(L);
     if (type != LUA_TNIL)
         rc = pl_key_condition_take(L, top + 1, call);
     lua_settop(L, top);
@@ -46,8 +59,9 @@ static int take_vector(lua_State *L, struct pl_call *call)
                                           : pl_call_value(L, VECTOR, call, "vector", call->op->asked.vector);
 }
 
-static void push_hits(lua_State *L, const struct pl_reply *reply)
+static void push_hits(lua_State *L, const struct pl_call *call)
 {
+    const struct pl_reply *reply = &call->op->reply;
     struct pl_number score;
     lua_Integer position = 0;
     struct pl_hit hit;
@@ -58,7 +72,7 @@ static void push_hits(lua_State *L, const struct pl_reply *reply)
         pl_score_to_number(hit.score, &score);
         pl_number_push(L, &score);
         lua_setfield(L, -2, "score");
-        pl_item_push_copy(L, hit.item);
+        pl_call_push_item(L, call, call->op, hit.item);
         lua_setfield(L, -2, "item");
         lua_rawseti(L, -2, ++position);
     }
@@ -86,7 +100,7 @@ int pl_call_search(lua_State *L)
         rc = pl_call_run(L, call);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
-    push_hits(L, &call->op->reply);
+    push_hits(L, call);
     pl_call_end(call);
     return 1;
 }

@@ -5,7 +5,6 @@
 #include "engine/script/db/call_options.h"
 #include "engine/script/db/call_update.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_item.h"
@@ -183,8 +182,9 @@ static int take(lua_State *L, struct pl_call *call)
 
 /* ---- the result ------------------------------------------------------------------------------------- */
 
-static void push_reason(lua_State *L, const struct pl_reply *reply)
+static void push_reason(lua_State *L, const struct pl_call *call, const struct pl_operation *child)
 {
+    const struct pl_reply *reply = &child->reply;
     struct pl_bytes code = pl_transaction_reason_code(reply->rc);
     struct pl_reason room;
 
@@ -203,7 +203,7 @@ static void push_reason(lua_State *L, const struct pl_reply *reply)
         lua_setfield(L, -2, "refusal");
     if (!reply->has_item)
         return;
-    pl_item_push_copy(L, reply->item);
+    pl_call_push_item(L, call, child, reply->item);
     lua_setfield(L, -2, "item");
 }
 
@@ -222,7 +222,7 @@ static int push_cancellation(lua_State *L, struct pl_call *call)
     lua_pushstring(L, pl_error_code(PL_ECANCELLED));
     lua_createtable(L, (int)op->child_count, 0);
     for (uint32_t i = 0; i < op->child_count; i++) {
-        push_reason(L, &op->children[i].reply);
+        push_reason(L, call, &op->children[i]);
         lua_rawseti(L, -2, (lua_Integer)i + 1);
     }
     for (uint32_t i = 0; i < op->child_count && !has_code; i++)
@@ -266,14 +266,24 @@ static void check_on_failure(lua_State *L, const struct pl_operation *op)
         pl_call_refuse_on_failure(L);
 }
 
-/* For the edition. The function's error names the first refused action, so the handled ones before it lose their reasons. */
+static bool is_handled(lua_State *L, const struct pl_operation *op, uint32_t i)
+{
+    bool is;
+
+    lua_rawgeti(L, REQUEST, (lua_Integer)i + 1);
+    is = pl_options_expect_failure(L, -1, &op->children[i], op->children[i].reply.rc);
+    lua_pop(L, 1);
+    return is;
+}
+
+/* The function's error names the first refused action, so the handled ones before it lose their reasons. */
 static bool has_unhandled_refusal(lua_State *L, struct pl_operation *op, int rc)
 {
     uint32_t i = 0;
 
     if (op->name != PL_OP_TRANSACT_WRITE || rc != PL_ECANCELLED)
         return op->name == PL_OP_TRANSACT_WRITE;
-    while (i < op->child_count && (op->children[i].reply.rc == 0 || has_on_failure(L, i)))
+    while (i < op->child_count && (op->children[i].reply.rc == 0 || is_handled(L, op, i)))
         i++;
     if (i == op->child_count)
         return false;
@@ -284,25 +294,25 @@ static bool has_unhandled_refusal(lua_State *L, struct pl_operation *op, int rc)
 
 static int refuse(lua_State *L, struct pl_call *call, int rc)
 {
-    if (counts_on_success(L) || (pl_edition_is_on(L) && has_unhandled_refusal(L, call->op, rc)))
+    if (!call->is_of_program && (counts_on_success(L) || has_unhandled_refusal(L, call->op, rc)))
         pl_call_refused(L, call, rc);
     if (rc != PL_ECANCELLED)
         return pl_call_fail_reply(L, call, rc);
-    for (uint32_t i = 0; i < call->op->child_count; i++)
-        call->op->children[i].asked.expects_refusal = has_on_failure(L, i);
     call->engine->failed(L, call, rc);
     return push_cancellation(L, call);
 }
 
-static void push_items(lua_State *L, const struct pl_operation *op)
+static void push_items(lua_State *L, const struct pl_call *call)
 {
+    const struct pl_operation *op = call->op;
+
     lua_createtable(L, (int)op->child_count, 1);
     lua_pushinteger(L, op->child_count);
     lua_setfield(L, -2, "n");
     for (uint32_t i = 0; i < op->child_count; i++) {
         if (!op->children[i].reply.has_item)
             continue;
-        pl_item_push_copy(L, op->children[i].reply.item);
+        pl_call_push_item(L, call, &op->children[i], op->children[i].reply.item);
         lua_rawseti(L, -2, (lua_Integer)i + 1);
     }
 }
@@ -332,7 +342,7 @@ static int transact(lua_State *L)
     rc = pl_options_read(L, OPTIONS, PL_LUA_BIT(TOKEN) | PL_LUA_BIT(CAPACITY), call);
     if (rc == 0)
         rc = take(L, call);
-    if (rc == 0)
+    if (rc == 0 && !call->is_of_program)
         check_on_failure(L, call->op);
     if (rc == 0)
         rc = pl_call_run(L, call);
@@ -340,7 +350,7 @@ static int transact(lua_State *L)
         return refuse(L, call, rc);
     pl_options_charge(L, OPTIONS, call);
     if (call->op->name == PL_OP_TRANSACT_GET)
-        push_items(L, call->op);
+        push_items(L, call);
     else
         lua_pushboolean(L, 1);
     pl_call_end(call);
@@ -386,7 +396,7 @@ static int call_or_eval(lua_State *L, bool is_eval)
         pass_on_warnings(L, call->op->reply.text);
     if (rc != 0 && call->engine->call_failed != NULL && pl_options_have_on_failure(L, 4))
         call->engine->call_failed(L, call, rc);
-    if (rc != 0 && (rc != PL_EREJECTED || (pl_edition_is_on(L) && !pl_options_have_on_failure(L, 4))))
+    if (rc != 0 && (rc != PL_EREJECTED || !pl_options_have_on_failure(L, 4)))
         pl_call_refused(L, call, rc);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);

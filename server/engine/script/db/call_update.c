@@ -139,18 +139,6 @@ static int write_value(lua_State *L, struct pl_bytes attribute, struct writer *w
     return rc != 0 ? rc : pl_options_add_value(w->call, placeholder, value);
 }
 
-static void report_path(lua_State *L, const struct clause *clause, struct pl_bytes name)
-{
-    pl_call_report_path(L, clause->field, name, clause->word, clause->example);
-}
-
-#define NOTHING_ADDED "update: nothing is added: check whether the number is nil"
-
-static void report_empty_add(lua_State *L)
-{
-    pl_edition_raise_or_advise(L, NOTHING_ADDED, "", ", or leave out add");
-}
-
 static int write_clause(lua_State *L, const struct clause *clause, struct writer *w)
 {
     struct pl_bytes names[ATTRIBUTES_MAX], placeholder;
@@ -158,10 +146,11 @@ static int write_clause(lua_State *L, const struct clause *clause, struct writer
     int rc = read_names(L, clause, w, names, &count);
 
     if (rc == 0 && count == 0 && clause == &clauses[PL_ACTION_ADD])
-        report_empty_add(L);
+        pl_edition_raise(L, "update: nothing is added", "",
+                         ": check whether the number is nil, or leave out add");
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         if (pl_name_looks_like_path(names[i]))
-            report_path(L, clause, names[i]);
+            pl_call_report_path(L, clause->field, names[i], clause->word, clause->example);
         append(w, pl_str(i > 0 ? "," : w->count > 0 ? " " : ""));
         append(w, pl_str(i > 0 ? "" : clause->word));
         w->count++;
@@ -192,14 +181,12 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
             rc = write_clause(L, &clauses[i], &w);
         lua_pop(L, 1);
     }
-    if (rc == 0 && w.count == 0) {
-        lua_pushliteral(L, "add");
-        if (lua_rawget(L, index) == LUA_TTABLE)
-            pl_diagnostics_warn_caller(L, NOTHING_ADDED);
-        lua_pop(L, 1);
-    }
-    if (rc != 0 || w.count == 0)
+    if (rc != 0)
         return rc;
+    if (w.count == 0)
+        pl_edition_raise(L, "update: nothing is changed, because Lua drops a field that is nil", "",
+                         ": to remove an attribute, use remove = { \"Name\" }. If there is no change, leave "
+                         "out the update");
     asked->update_text = pl_arena_copy(&call->op->arena, pl_bytes(w.text, w.len));
     return asked->update_text.data == NULL ? PL_ENOMEM : 0;
 }
@@ -239,11 +226,8 @@ static bool take_action(lua_State *L, struct simple *s, enum pl_action_kind kind
         !(kind == PL_ACTION_REMOVE ? lua_isinteger(L, -2) && pl_flat_read_name(L, -1, &action.name)
                                    : pl_flat_read_name(L, -2, &action.name) && take_operand(L, s, &action)))
         return false;
-    if (pl_name_looks_like_path(action.name)) {
-        if (pl_edition_is_on(L))
-            return false;
-        report_path(L, &clauses[kind], action.name);
-    }
+    if (pl_name_looks_like_path(action.name))
+        return false;
     for (; at > 0 && comes_before(&action, &s->actions[at - 1]); at--)
         s->actions[at] = s->actions[at - 1];
     s->actions[at] = action;
@@ -265,11 +249,8 @@ static bool take_actions(lua_State *L, int index, struct simple *s)
                 return false;
         if (lua_getmetatable(L, -1))
             return false; /* it may hide or inherit contents */
-        if (s->count > count_before || clause != PL_ACTION_ADD)
-            continue;
-        if (pl_edition_is_on(L))
+        if (s->count == count_before && clause == PL_ACTION_ADD)
             return false;
-        report_empty_add(L);
     }
     return s->count > 0;
 }
@@ -314,7 +295,7 @@ int pl_update_take(lua_State *L, int index, struct pl_call *call)
     luaL_checkstack(L, 8, NULL);
     if (lua_getmetatable(L, index)) {
         lua_pop(L, 1);
-        pl_contents_warn_misspelled(L, index, fields);
+        pl_contents_refuse_misspelled(L, index, fields);
         pl_contents_inherit(L, index, fields);
     }
     return !needs_text(call) && take_simple(L, index, call) ? 0 : take_table(L, index, call);

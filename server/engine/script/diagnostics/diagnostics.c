@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/diagnostics/diagnostics.h"
 
+#include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/hints.h"
 #include "engine/script/diagnostics/log_recent.h"
@@ -135,8 +136,6 @@ void pl_diagnostics_warn_caller(lua_State *L, const char *message)
     }
 }
 
-#define SURPLUS "too many arguments: a table is ignored, so check the place of the options"
-
 /* Leaves values on the stack. */
 static bool has_option(lua_State *L, int table, const char *name)
 {
@@ -148,31 +147,40 @@ static bool has_option(lua_State *L, int table, const char *name)
     return type != LUA_TNIL && type != LUA_TFUNCTION;
 }
 
-/* The warning for a surplus argument, or NULL. It may be a further result of a call, as in db:get(name, key, assert(options, "message")). */
-static const char *describe_surplus(lua_State *L, int arg)
+/* The first option that the table or view has, or NULL. */
+static const char *find_option(lua_State *L, int table)
 {
-    bool has_condition, has_filter;
+#define OPTION_WORD(name, word) word,
+    static const char *const words[] = { PL_LUA_OPTION_MAP(OPTION_WORD) };
+#undef OPTION_WORD
+    int top = lua_gettop(L);
 
-    if (!lua_istable(L, arg) && pl_item_view_test(L, arg) == NULL)
-        return NULL;
-    has_condition = has_option(L, arg, "condition");
-    has_filter = has_option(L, arg, "filter");
-    if (has_condition && has_filter)
-        return SURPLUS ". Its condition and filter are ignored";
-    if (has_condition || has_filter)
-        return has_condition ? SURPLUS ". Its condition is ignored" : SURPLUS ". Its filter is ignored";
+    for (int i = 0; i < PL_LUA_PUT; i++, lua_settop(L, top))
+        if (has_option(L, table, words[i]))
+            return words[i];
+    return NULL;
+}
+
+/* It may be a further result of a call, as in db:get(name, key, assert(options, "message")). Leaves values on the stack. */
+static void check_surplus(lua_State *L, int arg)
+{
+    const char *option =
+        lua_istable(L, arg) || pl_item_view_test(L, arg) != NULL ? find_option(L, arg) : NULL;
+
+    if (option != NULL && !pl_edition_is_in_rock(L))
+        pl_edition_raise(L, "too many arguments: the option ", option,
+                         " would be ignored, so check the place of the options");
     lua_pushnil(L);
-    return lua_istable(L, arg) && lua_next(L, arg) != 0 ? SURPLUS : NULL;
+    if (lua_istable(L, arg) && lua_next(L, arg) != 0)
+        pl_diagnostics_warn_caller(
+            L, "too many arguments: a table is ignored, so check the place of the options");
 }
 
 void pl_diagnostics_drop_surplus(lua_State *L, int count)
 {
     for (int arg = lua_gettop(L); arg > count; arg--) {
-        const char *warning = describe_surplus(L, arg);
-
+        check_surplus(L, arg);
         lua_settop(L, arg - 1);
-        if (warning != NULL)
-            pl_diagnostics_warn_caller(L, warning);
     }
 }
 

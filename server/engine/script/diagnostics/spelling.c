@@ -125,9 +125,9 @@ static int read_absent_argument(lua_State *L)
     if (lua_type(L, 2) == LUA_TSTRING &&
         pl_declared_types_find(*rules->args, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2))) == NULL &&
         pl_edition_is_read_by_lua(L))
-        pl_edition_raise_or_advise(L, "the argument ", lua_tostring(L, 2),
-                                   " is not declared: check the spelling, or add it to args");
-    return rules->has_undeclared_args ? find_alike(L) : 0;
+        pl_edition_raise(L, "the argument ", lua_tostring(L, 2),
+                         " is not declared: check the spelling, or add it to args");
+    return 0;
 }
 
 /* Its upvalues are the arguments and the map's type. A script can keep the map for longer than the type lives. */
@@ -140,9 +140,8 @@ static int read_absent_nested_argument(lua_State *L)
         lua_type(L, 2) == LUA_TSTRING &&
         pl_value_type_field(type, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2))) == NULL &&
         pl_edition_is_read_by_lua(L))
-        pl_edition_raise_or_advise(
-            L, "the field ", lua_tostring(L, 2),
-            " of an argument is not declared: check the spelling, or add it to fields");
+        pl_edition_raise(L, "the field ", lua_tostring(L, 2),
+                         " of an argument is not declared: check the spelling, or add it to fields");
     return 0;
 }
 

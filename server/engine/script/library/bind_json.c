@@ -5,6 +5,7 @@
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_number.h"
+#include "engine/script/values/bind_stored.h"
 #include "engine/script/values/bind_value.h"
 #include "model/json/json.h"
 
@@ -305,6 +306,8 @@ static void write_value(struct conversion *c)
         if (pl_item_view_is_over(view))
             fail(c, "item used after its function returned");
         pl_value_push_copy(L, view->value);
+        lua_replace(L, -2);
+    } else if (type == PL_TYPE_M && pl_stored_push_with_nulls(L, -1)) {
         lua_replace(L, -2);
     }
     if (type == PL_TYPE_M) {

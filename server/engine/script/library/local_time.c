@@ -1,37 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/library/local_time.h"
 
-#include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
-
 #include <lauxlib.h>
 #include <limits.h>
-#include <pthread.h>
+#include <stdbool.h>
 #include <time.h>
-
-static bool is_machine_in_utc;
-
-static void read_zone(void)
-{
-    tzset();
-    is_machine_in_utc = timezone == 0 && daylight == 0;
-}
-
-bool pl_local_time_is_utc(lua_State *L, const char *function)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct pl_rules *rules = pl_edition_rules(L);
-
-    pthread_once(&once, read_zone);
-    rules->has_used_zone = !is_machine_in_utc;
-    if (rules->module != NULL || rules->loads_in_utc)
-        return true;
-    if (!is_machine_in_utc && pl_edition_is_new_place(L, function))
-        pl_diagnostics_warn(L, "", function,
-                            " follows this machine's time zone, which is not UTC, so another machine can get "
-                            "another result: use perilune.time");
-    return false;
-}
 
 void pl_local_time_make_format_utc(lua_State *L)
 {

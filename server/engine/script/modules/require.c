@@ -172,11 +172,10 @@ static int run_module(lua_State *L)
 }
 
 /*
- * Pushes the file's globals, and its result or error. It runs with `rules` instead of those of the code that requires it.
+ * Pushes the file's globals, and its result or error. It runs without the rules of the code that requires it.
  * As in Lua, a required file gets its module name and its file name as `...`. `name` is NULL for a module.
  */
-static int run_file(lua_State *L, const struct pl_lua_file *file, const char *name, struct pl_rules *rules,
-                    unsigned *draws)
+static int run_file(lua_State *L, const struct pl_lua_file *file, const char *name, unsigned *draws)
 {
     struct loader *loader = loader_of(L);
     struct running running = { .file = file, .outer = loader->running };
@@ -190,36 +189,15 @@ static int run_file(lua_State *L, const struct pl_lua_file *file, const char *na
         lua_pushstring(L, file->name);
     }
     loader->running = &running;
-    *current = *rules;
+    *current = (struct pl_rules){ 0 };
     outer_draws = pl_sandbox_swap_draws(L, 0);
     status = name != NULL ? lua_pcall(L, 2, 1, 0) : run_module(L);
     *draws |= pl_sandbox_swap_draws(L, outer_draws);
     if (status != LUA_OK)
         pl_sandbox_swap_draws(L, outer_draws | *draws); /* the outer file may go on with its error */
-    *rules = *current;
     *current = outer_rules;
     loader->running = running.outer;
     return status;
-}
-
-/* The file's result is on top of the stack. */
-static bool has_edition(lua_State *L, const struct pl_lua_file *file)
-{
-    return file->is_top_level && pl_edition_is_declared(L) && pl_module_is_definition(L, -1);
-}
-
-/* The edition is known only after the run, so the text predicts it. If that was wrong and the zone has mattered, the file runs again. */
-static int run_in_its_zone(lua_State *L, const struct pl_lua_file *file, const char *name, unsigned *draws)
-{
-    struct pl_rules rules = { .loads_in_utc = file->is_top_level &&
-                                              pl_source_has_assignment(file->text, "edition", "2027") };
-    int status = run_file(L, file, name, &rules, draws);
-
-    if (status != LUA_OK || !rules.has_used_zone || rules.loads_in_utc == has_edition(L, file))
-        return status;
-    lua_pop(L, 2);
-    rules.loads_in_utc = !rules.loads_in_utc;
-    return run_file(L, file, name, &rules, draws);
 }
 
 static void push_result(lua_State *L, const struct pl_lua_file *file, const char *name)
@@ -231,7 +209,7 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
     if (pl_variables_push_result(L, file))
         return;
     refuse_cycle(L, loader->running, file);
-    status = run_in_its_zone(L, file, name, &draws);
+    status = run_file(L, file, name, &draws);
     /* A library expects its globals to keep their values, as in Lua. */
     if (status == LUA_OK && !file->is_rock) {
         lua_pushvalue(L, -2);

@@ -107,9 +107,7 @@ static int os_time(lua_State *L)
         return 1;
     }
     pl_copy_if_view(L, 1);
-    if (pl_local_time_is_utc(L, "os.time"))
-        return pl_local_time_from_utc_fields(L);
-    return lua_tocfunction(L, lua_upvalueindex(1))(L);
+    return pl_local_time_from_utc_fields(L);
 }
 
 static int os_date(lua_State *L)
@@ -132,7 +130,7 @@ static int os_date(lua_State *L)
         lua_pushinteger(L, 1);
         lua_arith(L, LUA_OPIDIV);
     }
-    if (lua_tostring(L, 1)[0] != '!' && pl_local_time_is_utc(L, "os.date"))
+    if (lua_tostring(L, 1)[0] != '!')
         pl_local_time_make_format_utc(L);
     return lua_tocfunction(L, lua_upvalueindex(1))(L);
 }

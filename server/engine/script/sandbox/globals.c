@@ -125,23 +125,53 @@ static int assign(lua_State *L)
     return 0;
 }
 
-/* __index of the variables of a module's file, which is its upvalue. */
-static int read_undefined(lua_State *L)
+/* For an __index, with the name at index 2. */
+static int refuse_undefined(lua_State *L)
 {
-    const struct pl_lua_file *file = lua_touserdata(L, lua_upvalueindex(1));
-    const struct pl_rules *rules = pl_edition_rules(L);
     const char *hint;
 
-    if ((rules->module != file && rules->advised != file) || lua_type(L, 2) != LUA_TSTRING ||
-        !pl_edition_is_read_by_lua(L))
+    if (lua_type(L, 2) != LUA_TSTRING || !pl_edition_is_read_by_lua(L))
         return 0;
-    /* A module without the edition may test such a variable in every call, and a hint takes long. */
-    hint = rules->module == file ? pl_hints_for_global(L, lua_tostring(L, 2)) : NULL;
-    pl_edition_raise_or_advise(
+    hint = pl_hints_for_global(L, lua_tostring(L, 2));
+    return pl_edition_raise(
         L, "the variable ", lua_tostring(L, 2),
         hint != NULL ? lua_pushfstring(L, " is not defined: %s", hint)
                      : " is not defined: check the spelling, or declare it with local above this function");
+}
+
+/* __index of the variables of a module's file, which is its upvalue. */
+static int read_undefined(lua_State *L)
+{
+    return pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(1)) ? refuse_undefined(L) : 0;
+}
+
+/* ---- the globals of a chunk. The upvalue of both metamethods has the names that it has assigned ---- */
+
+static int read_in_chunk(lua_State *L)
+{
+    lua_pushvalue(L, 2);
+    return lua_rawget(L, lua_upvalueindex(1)) == LUA_TNIL ? refuse_undefined(L) : 0;
+}
+
+static int assign_in_chunk(lua_State *L)
+{
+    lua_pushvalue(L, 2);
+    lua_pushboolean(L, true);
+    lua_rawset(L, lua_upvalueindex(1));
+    lua_rawset(L, 1);
     return 0;
+}
+
+void pl_globals_guard_chunk(lua_State *L)
+{
+    static const luaL_Reg methods[] = { { "__index", read_in_chunk },
+                                        { "__newindex", assign_in_chunk },
+                                        { NULL, NULL } };
+
+    lua_newtable(L);
+    lua_newtable(L);
+    luaL_setfuncs(L, methods, 1);
+    lua_setmetatable(L, -2);
 }
 
 /* ---- reading a file's text -------------------------------------------------------------------------- */

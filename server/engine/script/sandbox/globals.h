@@ -14,6 +14,9 @@
 /** `file` has run with the table of globals on top of the stack, which is popped. The file must outlive the state. */
 void pl_globals_add(lua_State *L, const struct pl_lua_file *file);
 
+/** The table on top of the stack has the globals of a chunk that runs once. Reading one that it has not assigned is an error. */
+void pl_globals_guard_chunk(lua_State *L);
+
 /** Loading is over: keep the present values of all tables that were added since the last call. */
 void pl_globals_freeze(lua_State *L);
 

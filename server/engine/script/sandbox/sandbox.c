@@ -695,7 +695,7 @@ void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw)
     if (s == NULL)
         return;
     s->draws |= draw;
-    if (s->rules.project_error != NULL || s->rules.advises_project)
+    if (s->rules.project_error != NULL)
         pl_edition_forbid_in_project(L, draw == PL_DRAW_RANDOM ? "a random value" : "the clock");
 }
 

@@ -97,7 +97,7 @@ uint64_t pl_sandbox_work(const struct pl_sandbox *sandbox);
 enum pl_sandbox_draw { PL_DRAW_RANDOM = 1, PL_DRAW_CLOCK = 2, PL_DRAW_SECOND = 4 };
 
 /**
- * The running code draws a random value or reads a clock. Raises where the edition forbids that. Does nothing in the state of an
+ * The running code draws a random value or reads a clock. Raises in a `project`. Does nothing in the state of an
  * embedding program.
  */
 void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw);

@@ -186,7 +186,7 @@ static const char *find_similar(const char *name, const char *const *names)
     return similar;
 }
 
-void pl_contents_warn_misspelled(lua_State *L, int index, const char *const *names)
+void pl_contents_refuse_misspelled(lua_State *L, int index, const char *const *names)
 {
     int top = lua_gettop(L), key = top + 2;
 
@@ -197,9 +197,8 @@ void pl_contents_warn_misspelled(lua_State *L, int index, const char *const *nam
             lua_type(L, key) == LUA_TSTRING ? find_similar(lua_tostring(L, key), names) : NULL;
 
         if (similar != NULL && !pl_edition_is_in_rock(L))
-            pl_diagnostics_warn_caller(
-                L, lua_pushfstring(L, "the inherited field '%s' is ignored: did you mean '%s'?",
-                                   lua_tostring(L, key), similar));
+            pl_edition_raise(L, "the inherited field '", lua_tostring(L, key),
+                             lua_pushfstring(L, "' is unknown: did you mean '%s'?", similar));
     }
     lua_settop(L, top);
 }

@@ -39,8 +39,8 @@ bool pl_contents_push_inherited(lua_State *L, int index);
 /** Warn that such data is ignored. `what` begins the message. */
 void pl_contents_warn_inherited(lua_State *L, int index, const char *what);
 
-/** Warn of such data under a name that is almost one of `names`. Call it before pl_contents_inherit(), which drops those fields. */
-void pl_contents_warn_misspelled(lua_State *L, int index, const char *const *names);
+/** Raise for such data under a name that is almost one of `names`. Call it before pl_contents_inherit(), which drops those fields. */
+void pl_contents_refuse_misspelled(lua_State *L, int index, const char *const *names);
 
 /** Replace a view at `index` by a table. Raise if a table's contents are hidden, and warn if it inherits some. `what` begins the message. */
 void pl_contents_check(lua_State *L, int index, const char *what);

@@ -4,7 +4,6 @@
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_item.h"
-#include "engine/script/values/bind_value.h"
 
 #include <lauxlib.h>
 
@@ -19,8 +18,7 @@ static void replace_by_copy(lua_State *L, lua_Integer *found)
 
     if (view != NULL) {
         luaL_argcheck(L, !pl_item_view_is_over(view), 1, "item used after its function returned");
-        pl_sandbox_charge(L, view->value.payload.len);
-        pl_value_push_copy(L, view->value);
+        pl_item_view_push_copy(L, view);
         lua_remove(L, -2);
     } else if (lua_istable(L, -1)) {
         lua_pushvalue(L, -1);

@@ -9,6 +9,7 @@
 #include "engine/script/sandbox/metafields.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
+#include "engine/script/values/bind_stored.h"
 #include "engine/script/values/bind_value.h"
 #include "model/short_integer.h"
 
@@ -42,18 +43,22 @@ static const char *type_of_view(enum pl_type type)
     }
 }
 
-static void push_view(lua_State *L, struct pl_loan *loan, struct pl_value value, uint32_t size_bytes)
+static struct pl_item_view *push_view(lua_State *L, struct pl_loan *loan, struct pl_value value,
+                                      uint32_t size_bytes)
 {
     struct pl_item_view *view = lua_newuserdatauv(L, sizeof *view, value.type == PL_TYPE_L ? 1 : 0);
 
     *view =
         (struct pl_item_view){ .loan = loan, .call = loan->call, .value = value, .size_bytes = size_bytes };
     luaL_setmetatable(L, type_of_view(value.type));
+    return view;
 }
 
-void pl_item_push(lua_State *L, struct pl_loan *loan, const struct pl_item *item)
+void pl_item_push(lua_State *L, struct pl_loan *loan, const struct pl_table *table,
+                  const struct pl_item *item)
 {
-    push_view(L, loan, (struct pl_value){ .type = PL_TYPE_M, .payload = item->bytes }, item->size_bytes);
+    push_view(L, loan, (struct pl_value){ .type = PL_TYPE_M, .payload = item->bytes }, item->size_bytes)
+        ->table = table;
 }
 
 static void push_number(lua_State *L, struct pl_bytes encoded)
@@ -142,6 +147,13 @@ bool pl_item_view_is_over(const struct pl_item_view *view)
     return view->call != view->loan->call;
 }
 
+void pl_item_view_push_copy(lua_State *L, const struct pl_item_view *view)
+{
+    pl_sandbox_charge(L, view->value.payload.len);
+    pl_value_push_copy(L, view->value);
+    pl_stored_adapt(L, view->table, (struct pl_item){ .bytes = view->value.payload });
+}
+
 static struct pl_item_view *check_view(lua_State *L, int arg, const char *type)
 {
     struct pl_item_view *view = luaL_checkudata(L, arg, type);
@@ -165,19 +177,20 @@ static struct pl_item_view *check_self(lua_State *L, const char *type)
     return check_view(L, 1, type);
 }
 
-static void note_hidden_read(struct pl_hidden_reads *hidden, struct pl_bytes name)
+static bool is_hidden(const struct pl_item_view *view, struct pl_bytes name, struct pl_value value)
 {
-    enum { SEARCHES_MAX = 32 };
-    struct pl_value unused;
+    return value.type == PL_TYPE_NULL && view->table != NULL &&
+           pl_declared_types_is_optional(view->table->attributes, name);
+}
 
-    if (hidden->first[0] != '\0' || hidden->searches >= SEARCHES_MAX)
-        return;
-    hidden->searches++;
-    if (!pl_item_find(hidden->whole, name, &unused))
-        return;
-    name = pl_bytes_shortened(name, sizeof hidden->first - 1);
-    memcpy(hidden->first, name.data, name.len);
-    hidden->first[name.len] = '\0';
+/* pl_attribute_take() for the attributes that the script sees. */
+static bool take_visible(const struct pl_item_view *view, struct pl_bytes *rest, struct pl_bytes *name,
+                         struct pl_value *value)
+{
+    while (pl_attribute_take(rest, name, value))
+        if (!is_hidden(view, *name, *value))
+            return true;
+    return false;
 }
 
 /* item.name in Lua: the attribute's value, or nil when there is none. */
@@ -193,13 +206,15 @@ static int map_index(lua_State *L)
     }
     name.data = lua_tolstring(L, 2, &name.len);
     pl_sandbox_charge(L, view->value.payload.len / SEARCH_DIVISOR);
-    if (pl_map_find(view->value.payload, name, &value)) {
-        push_child(L, view, value);
-    } else {
-        if (view->hidden != NULL)
-            note_hidden_read(view->hidden, name);
+    if (!pl_map_find(view->value.payload, name, &value)) {
+        if (view->table != NULL)
+            pl_stored_check_absent(L);
         pl_spelling_check_view(L, view->value.payload);
         lua_pushnil(L);
+    } else if (is_hidden(view, name, value)) {
+        lua_pushnil(L);
+    } else {
+        push_child(L, view, value);
     }
     return 1;
 }
@@ -265,7 +280,7 @@ static int map_next(lua_State *L)
         return next_in_any(L);
     view = check_view(L, lua_upvalueindex(WALKED_VIEW), MAP_TYPE);
     rest = rest_of(view, lua_tointeger(L, lua_upvalueindex(NEXT_OFFSET)));
-    if (!pl_attribute_take(&rest, &name, &value))
+    if (!take_visible(view, &rest, &name, &value))
         return end_walk(L);
     lua_pushlstring(L, name.data, name.len);
     step_to(L, view, rest);
@@ -553,7 +568,7 @@ static struct pl_bytes entries_after(lua_State *L, const struct pl_item_view *vi
     struct pl_value value;
 
     key.data = luaL_checklstring(L, 2, &key.len);
-    if (pl_attribute_take(&rest, &name, &value) && pl_bytes_equal(name, key))
+    if (take_visible(view, &rest, &name, &value) && pl_bytes_equal(name, key))
         return rest;
     rest = view->value.payload;
     pl_sandbox_charge(L, rest.len / SEARCH_DIVISOR);
@@ -571,7 +586,7 @@ static int next_entry(lua_State *L)
     struct pl_value value;
 
     view->next_offset = (uint32_t)(view->value.payload.len - rest.len);
-    if (!pl_attribute_take(&rest, &name, &value))
+    if (!take_visible(view, &rest, &name, &value))
         return end_walk(L);
     lua_pushlstring(L, name.data, name.len);
     push_child(L, view, value);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_record.h"
 
-#include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_stored.h"
 
 #include <inttypes.h>
 #include <lauxlib.h>
@@ -52,21 +52,17 @@ static int length_of_record(lua_State *L)
     return pl_edition_is_in_rock(L) ? push_raw_length(L) : refuse_list_access(L);
 }
 
-/* The closures of an embedding program only get the warning. */
 static void report(lua_State *L, const char *before, const char *name, const char *after)
 {
-    if (pl_edition_is_in_rock(L))
-        return;
-    if (pl_sandbox_of(L) != NULL && pl_edition_is_on(L))
+    if (!pl_edition_is_in_rock(L))
         pl_edition_raise(L, before, name, after);
-    pl_diagnostics_warn(L, before, name, after);
 }
 
 static void check_image(lua_State *L, const char *name)
 {
     /* The record of a conflict can lack an image in any stream. */
     lua_pushliteral(L, "conflict");
-    if (lua_rawget(L, 1) != LUA_TNIL && pl_edition_is_on(L))
+    if (lua_rawget(L, 1) != LUA_TNIL)
         return;
     lua_pushliteral(L, "event");
     if (lua_rawget(L, 1) == LUA_TSTRING &&
@@ -181,8 +177,7 @@ void pl_record_guard_list(lua_State *L)
 
 static int length_of_page(lua_State *L)
 {
-    if (!pl_edition_is_in_rock(L))
-        pl_edition_raise_or_advise(L, PAGE_IS_NO_LIST, "", "");
+    report(L, PAGE_IS_NO_LIST, "", "");
     return push_raw_length(L);
 }
 
@@ -208,5 +203,5 @@ bool pl_record_is_guarded(lua_State *L, int index)
     reader = lua_tocfunction(L, -1);
     lua_pop(L, 1);
     return reader == read_absent_field || reader == read_absent_element || reader == read_page_as_list ||
-           (reader != NULL && pl_spelling_is_watched(L, index));
+           (reader != NULL && (pl_spelling_is_watched(L, index) || pl_stored_is_adapted(L, index)));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_rows.h"
 
+#include "engine/script/values/bind_stored.h"
 #include "engine/script/values/bind_value.h"
 #include "model/rows.h"
 
@@ -43,7 +44,8 @@ static inline void push_string(lua_State *L, struct page *page, int slot, struct
     *known = text;
 }
 
-static void push_value(lua_State *L, struct page *page, int slot, struct pl_value value)
+/* True for a null. */
+static bool push_value(lua_State *L, struct page *page, int slot, struct pl_value value)
 {
     int64_t integer;
 
@@ -55,29 +57,33 @@ static void push_value(lua_State *L, struct page *page, int slot, struct pl_valu
         lua_pushinteger(L, integer);
     else
         pl_value_push_copy(L, value);
+    return value.type == PL_TYPE_NULL;
 }
 
-static void push_row(lua_State *L, struct page *page, struct pl_item item)
+/* False if the row certainly has no null. */
+static bool push_row(lua_State *L, struct page *page, struct pl_item item)
 {
     struct pl_bytes rest = item.bytes, names[COLUMNS_MAX];
     struct pl_value values[COLUMNS_MAX];
+    bool has_null = false;
     int count = 0;
 
     while (count < COLUMNS_MAX && pl_attribute_take(&rest, &names[count], &values[count]))
         count++;
     if (rest.len > 0) {
         pl_item_push_copy(L, item);
-        return;
+        return true;
     }
     lua_createtable(L, 0, count);
     for (int i = 0; i < count; i++) {
         push_string(L, page, 2 * i, names[i]);
-        push_value(L, page, 2 * i + 1, values[i]);
+        has_null |= push_value(L, page, 2 * i + 1, values[i]);
         lua_rawset(L, -3);
     }
+    return has_null;
 }
 
-void pl_rows_push_copy(lua_State *L, struct pl_bytes rows, uint32_t count)
+void pl_rows_push_copy(lua_State *L, const struct pl_table *table, struct pl_bytes rows, uint32_t count)
 {
     struct page page = { .list = lua_gettop(L) + 1 };
     lua_Integer place = 0;
@@ -88,7 +94,8 @@ void pl_rows_push_copy(lua_State *L, struct pl_bytes rows, uint32_t count)
     lua_createtable(L, (int)count, 0);
     lua_settop(L, page.list + SLOTS);
     while (pl_rows_take(&rows, &child, &item)) {
-        push_row(L, &page, item);
+        if (push_row(L, &page, item))
+            pl_stored_hide_nulls(L, table, item);
         lua_rawseti(L, page.list, ++place);
     }
     lua_settop(L, page.list);

@@ -8,6 +8,7 @@
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_record.h"
+#include "engine/script/values/bind_stored.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -167,8 +168,7 @@ void pl_value_unview(lua_State *L, int arg)
     if (view == NULL)
         return;
     luaL_argcheck(L, !pl_item_view_is_over(view), arg, "item used after its function returned");
-    pl_sandbox_charge(L, view->value.payload.len);
-    pl_value_push_copy(L, view->value);
+    pl_item_view_push_copy(L, view);
     lua_replace(L, arg);
 }
 
@@ -516,6 +516,11 @@ static int build_map(struct build *build, int index, const struct place *place)
 {
     int rc;
 
+    if (pl_stored_push_with_nulls(build->L, index)) {
+        rc = build_map(build, lua_gettop(build->L), place);
+        lua_pop(build->L, 1);
+        return rc;
+    }
     if (pl_contents_are_hidden(build->L, index))
         return fail(build, place, PL_EINVALID, PL_CONTENTS_HIDDEN);
     pl_builder_begin_map(build->b);
@@ -712,6 +717,11 @@ void pl_item_build(lua_State *L, int index, struct pl_builder *b)
     }
     if (!lua_checkstack(L, 8)) {
         fail(&build, &top, PL_ENOMEM, pl_error_sentence(PL_ENOMEM));
+        return;
+    }
+    if (pl_stored_push_with_nulls(L, index)) {
+        pl_item_build(L, -1, b);
+        lua_pop(L, 1);
         return;
     }
     if (pl_flat_build_item(L, index, b))
