@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local eventually = require "eventually"
 local perilune = require "perilune"
+local release = require "release"
 local ring = require "ring"
 local scratch = require "scratch"
 local server = require "server"
@@ -107,6 +108,30 @@ describe("the triggers of a database from 0.6.0 #direct #upgrade", function()
     end
     assert.are.equal(0, select(2, server.run("upgrade", "--connect", node.address)))
     assert(db:reload())
+  end)
+
+  it("count trimmed records as overtaking, unless the dead letter is from after the upgrade", function()
+    if not PREVIOUS then return pending "it needs PL_PREVIOUS" end
+    finally(scratch.clean)
+    local path, now = scratch.directory() .. "/data", os.time()
+    release.create_directory(PREVIOUS, path)
+    local db = scratch.open { path = path, scripts = scratch.scripts(MODULES), clock = function() return now end }
+    for _, id in ipairs { "before", "after" } do
+      assert(db:put("Prices", { Id = id, N = 1 }))
+      db:run_due()
+      assert(db:upgrade())
+    end
+    for i = 1, 500 do assert(db:put("Prices", { Id = "other" .. i, N = 3 })) end
+    db:run_due()
+    now = now + 2 * 86400
+    eventually("the stream is trimmed", function()
+      now = now + 61
+      db:run_due()
+      return db:check().stream_records == 0
+    end)
+    assert(db:put("Out", { Id = "open" }))
+    assert.are.equal(1, db:replay_dead_letters("Prices/copy").overtaken)
+    assert.are.same({ nil, 1 }, { out(db, "before"), out(db, "after").N })
   end)
 
   it("repeat no addition in a ring, and wait with large transactions for `perilune upgrade`", function()

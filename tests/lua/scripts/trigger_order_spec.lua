@@ -1,5 +1,6 @@
 --- A deployment that omits a trigger loses none of its records, and a replay puts no old record over a newer one.
 local deployments = require "deployments"
+local polling = require "polling"
 local scratch = require "scratch"
 
 local COPY = [[{ retries = 0, filter = function(r) return r.new.Cents ~= 0 end, %s }]]
@@ -111,5 +112,25 @@ describe("db:define without one of the table's triggers", function()
     assert.are.equal(1, seen)
     define { t = "drop" }
     assert.is_nil(db:describe("People").triggers)
+  end)
+end)
+
+describe("an item with more dead letters than one change can overtake", function()
+  after_each(scratch.clean)
+
+  it("has them all overtaken by its next record, which takes effect once", function()
+    local db = scratch.open { sync = "never", log = "off", scripts = scratch.scripts { ["out.lua"] = MODULES["out.lua"],
+      ["hot.lua"] = [[return { table = "Hot", partition_key = "Id:S", stream = "new_image", triggers = { t = {
+        retries = 0, batch = 1, run = function(records, db)
+          assert(records[1].new.N == 0, "not yet")
+          db:update("Out", { Id = "hot" }, "ADD N 1")
+        end } } }]] } }
+    for n = 30000, 0, -1 do assert(db:put("Hot", { Id = "a", N = n })) end
+    for _ in polling() do
+      if not db:run_triggers() then break end
+    end
+    assert.are.same({ 30000, 1 }, { db:replay_dead_letters("Hot/t").overtaken, db:get("Out", { Id = "hot" }).N })
+    assert.are.equal(30000, db:purge_dead_letters("Hot/t").purged)
+    assert.is_true(db:check().ok)
   end)
 end)
