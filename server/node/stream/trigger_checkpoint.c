@@ -117,6 +117,8 @@ static int read_progress(struct pl_trigger_context *context, const struct pl_tri
         rc = pl_progress_get(context->snapshot, at->partition, source->trigger.id, i, &slots[i]);
     if (rc == 0 && pl_retry_next(context->snapshot, source->trigger.id, &retry) != PL_ENOTFOUND)
         at->has_found_retry = true;
+    at->may_have_fresh_letters = rc != 0 || pl_fresh_letters_exist(context->snapshot, at->partition,
+                                                                   source->trigger.id) != PL_ENOTFOUND;
     pl_snapshot_reset(context->snapshot);
     return rc;
 }
@@ -177,7 +179,7 @@ static void start_lane(const struct pl_trigger_context *context, const struct pl
         at->lane.partly_applied = checkpoint->sequence + 1;
     else
         at->lane.failing_since_ms = checkpoint->failing_since_ms;
-    at->may_have_marks = at->may_have_fresh_letters = true;
+    at->may_have_marks = true;
     at->loaded = true;
 }
 
@@ -200,6 +202,7 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
         lanes[i].partition = partition;
         lanes[i].slot = i;
         lanes[i].parallel = parallel;
+        lanes[i].may_have_fresh_letters = lanes[0].may_have_fresh_letters;
         start_lane(context, source, &lanes[i], &slots[i]);
     }
     return rc;
