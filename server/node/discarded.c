@@ -1,26 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/discarded.h"
 
-#include "engine/records/addition_mark.h"
 #include "engine/records/ownership.h"
 #include "node/internal.h"
 #include "node/stream/lag.h"
 
 enum { COUNT_MAX = 100000, COUNT_MS_MAX = 200 }; /* writes wait while this counts */
 
-static int count_marked(struct pl_snapshot *snapshot, struct pl_marked_record from, uint64_t *count)
-{
-    int rc;
-
-    for (; (rc = pl_addition_marks_find(snapshot, from, &from.sequence)) == 0; from.sequence++)
-        if (++*count == COUNT_MAX)
-            return PL_ELIMIT;
-    return rc == PL_ENOTFOUND ? 0 : rc;
-}
-
 static int count_records(struct pl_host *host, struct pl_snapshot *snapshot,
                          const struct pl_ownership *ownership, const struct pl_trigger_source *source,
-                         struct pl_lag *lag, uint64_t *marked)
+                         struct pl_lag *lag)
 {
     struct pl_node *node = host->node;
     uint64_t deadline_ns = pl_clock_monotonic_ns(&node->options.clock) + COUNT_MS_MAX * UINT64_C(1000000);
@@ -34,9 +23,6 @@ static int count_records(struct pl_host *host, struct pl_snapshot *snapshot,
         rc = pl_triggers_find_positions(host->triggers, snapshot, source, (uint16_t)partition, &positions);
         if (rc == 0)
             rc = pl_lag_add(snapshot, source, (uint16_t)partition, &positions, lag);
-        if (rc == 0)
-            rc = count_marked(
-                snapshot, (struct pl_marked_record){ (uint16_t)partition, source->trigger.id, 0 }, marked);
         if (lag->records == COUNT_MAX || pl_clock_monotonic_ns(&node->options.clock) > deadline_ns)
             return PL_ELIMIT;
     }
@@ -53,8 +39,7 @@ static struct pl_trigger_loss count_loss(struct pl_host *host, const struct pl_t
 
     if (pl_snapshot_open(host->replica->state, &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0 &&
         pl_ownership_read(snapshot, host->group, &ownership) == 0) {
-        loss.is_incomplete =
-            count_records(host, snapshot, &ownership, source, &lag, &loss.marked_records) != 0;
+        loss.is_incomplete = count_records(host, snapshot, &ownership, source, &lag) != 0;
         loss.records = lag.records;
         loss.has_other_groups = !pl_ownership_is_complete(&ownership);
         if (kept == NULL)

@@ -7,9 +7,8 @@
 /** What a trigger loses in this group's partitions. */
 struct pl_trigger_loss {
     uint64_t records, dead_letters;
-    uint64_t marked_records; /* those of both kinds that have marks (engine/records/addition_mark.h) */
-    bool is_incomplete;      /* counting has failed, or has not seen all records, so these are lower bounds */
-    bool has_other_groups;   /* which may lose more */
+    bool is_incomplete;    /* counting has failed, or has not seen all records, so these are lower bounds */
+    bool has_other_groups; /* which may lose more */
 };
 
 /** `kept` is what the trigger becomes, or NULL if it is removed. Call it on the shard's thread. Takes up to 200 ms. */
