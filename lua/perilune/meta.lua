@@ -708,7 +708,6 @@ function database:run_due() end
 ---@field jobs? table<string, perilune.job_definition>
 
 ---Create or update a table, procedures and jobs, whose functions are closures.
---- Only for an embedded database.
 ---@param definition perilune.table_definition|perilune.routines
 ---@return true?
 ---@return string? message
@@ -730,7 +729,7 @@ function database:alter_table(table, changes) end
 ---@return string? sentence
 ---@return string? code
 function database:drop_table(table) end
---- Enable what this release adds in a directory of an earlier one, which cannot open it afterwards. Only for an embedded database.
+--- Enable what this release adds in a database of an earlier one, which cannot open it afterwards.
 ---@return { enabled: string[] }?
 ---@return string? sentence
 ---@return string? code

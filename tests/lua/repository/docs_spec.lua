@@ -487,7 +487,8 @@ describe("the program and its pages agree about", function()
       help = help .. server.run("help", command)
     end
     for _, path in ipairs(pages) do
-      for _, code in ipairs(path:find "internals" and {} or markdown.words(markdown.prose(markdown.read(path)))) do
+      local is_exempt = path:find "internals" or path:find "upgrading" -- which names the flags that are gone
+      for _, code in ipairs(is_exempt and {} or markdown.words(markdown.prose(markdown.read(path)))) do
         if code:find "^%-%-" or code:find "^perilune " then
           for flag in code:gmatch "%-%-%l[%l-]*" do named[#named + 1] = flag end
         end

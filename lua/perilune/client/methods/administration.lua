@@ -127,4 +127,8 @@ function administration.check_reload()
   return { line = "RELOAD CHECK", results = report }
 end
 
+function administration.upgrade()
+  return { line = "UPGRADE", writes = true, results = report }
+end
+
 return administration
