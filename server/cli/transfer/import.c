@@ -123,10 +123,11 @@ static int check_key(struct importer *importer, struct pl_row *row)
 
     if (rc != PL_EEXISTS)
         return rc;
-    reject(
-        row,
-        "an earlier row has the same key, but other values. Use a table whose key tells them apart, or add "
-        "--duplicates last to keep the last one");
+    reject(row, importer->transfer->keeps_existing
+                    ? "an earlier row has the same key, but other values. If this one is right, import it "
+                      "without --if-absent"
+                    : "an earlier row has the same key, but other values. Use a table whose key tells them "
+                      "apart, or add --duplicates last to keep the last one");
     return 0;
 }
 

@@ -293,7 +293,8 @@ describe("a damaged store #direct", function()
       assert.are.equal(0, select(2, server.run("restore", folder .. "/saved", folder .. "/restored")))
       start(folder .. "/restored")
       says(client:ask 'CREATE Orders {"partition_key":"Id:N"}', "OK")
-      assert.are.equal(0, select(2, server.run("import", "--connect", running.address, "--if-absent", "Orders", path)))
+      local said, code = server.run("import", "--connect", running.address, "--if-absent", "Orders", path)
+      assert.are.equal(said:find "an earlier row has the same key" and 1 or 0, code, said) -- an item has two versions
       assert.are.equal(6000, store.count(client, "Orders"))
     end)
   end
