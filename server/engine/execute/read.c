@@ -87,12 +87,44 @@ int pl_read_fetched(struct pl_operation *get, struct pl_item item)
 
 /* ---- filters on computed entries -------------------------------------------------------------------- */
 
-/* Only the entries show which attributes a function returns, so such a filter cannot be refused beforehand. */
-static bool filters_computed(const struct pl_operation *op)
+bool pl_read_filters_computed(const struct pl_operation *op)
 {
     return op->plan.filter != NULL && op->plan.index != NULL &&
            op->plan.index->projection == PL_PROJECT_FUNCTION &&
            (!op->plan.walk.fetches_item || op->asked.walk.filters_entries);
+}
+
+/* The first attribute of the filter that `entry` lacks and `item` has. With no item, the first that it lacks. */
+static const struct pl_bytes *find_unseen(const struct pl_operation *op, struct pl_item entry,
+                                          const struct pl_item *item)
+{
+    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
+    struct pl_value value;
+
+    for (uint32_t i = 0; i < paths.count; i++) {
+        const struct pl_bytes *name = &paths.paths[i]->steps[0].name;
+
+        if (!pl_item_find(entry, *name, &value) &&
+            (item == NULL || (pl_item_find(*item, *name, &value) &&
+                              (value.type != PL_TYPE_NULL ||
+                               !pl_declared_types_is_optional(op->plan.table->attributes, *name)))))
+            return name;
+    }
+    return NULL;
+}
+
+int pl_read_check_filter(struct pl_operation *op, struct pl_read_row row)
+{
+    const struct pl_bytes *name = find_unseen(op, row.entry, &row.item);
+
+    if (name == NULL)
+        return 0;
+    return pl_operation_refuse(
+        op, PL_EINVALID,
+        "the filter tests %.*s, which an item has, but its entry in the index %.*s lacks: "
+        "return that attribute from project",
+        (int)pl_bytes_shortened(*name, PL_KEY_ATTRIBUTE_NAME_MAX).len, name->data,
+        (int)op->plan.index->name.len, op->plan.index->name.data);
 }
 
 /* ---- one row of a walk ------------------------------------------------------------------------------ */
@@ -146,33 +178,13 @@ static int fetch_item(struct walk *walk, struct pl_item entry, struct pl_item *o
     return rc != 0 ? rc : look_up(walk->context, &place, op->plan.read_set, out);
 }
 
-/* The first attribute of the filter that `entry` lacks and `item` has. With no item, the first that it lacks. */
-static const struct pl_bytes *find_unseen(const struct pl_operation *op, struct pl_item entry,
-                                          const struct pl_item *item)
-{
-    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
-    struct pl_value value;
-
-    for (uint32_t i = 0; i < paths.count; i++) {
-        const struct pl_bytes *name = &paths.paths[i]->steps[0].name;
-
-        if (!pl_item_find(entry, *name, &value) &&
-            (item == NULL || (pl_item_find(*item, *name, &value) &&
-                              (value.type != PL_TYPE_NULL ||
-                               !pl_declared_types_is_optional(op->plan.table->attributes, *name)))))
-            return name;
-    }
-    return NULL;
-}
-
-/* A filter would take an attribute that the function has not returned for absent, and so pass what it should hide. */
+/* In a ring, an item of another group is not found, and its entry passes. */
 static int check_filter(struct walk *walk, struct pl_item entry)
 {
     struct pl_operation *op = walk->op;
-    const struct pl_bytes *name = NULL;
+    struct pl_read_row row = { .entry = entry };
     struct pl_bytes newest;
     struct pl_place place;
-    struct pl_item item;
     int rc;
 
     if (find_unseen(op, entry, NULL) == NULL)
@@ -180,17 +192,14 @@ static int check_filter(struct walk *walk, struct pl_item entry)
     rc = pl_read_locate_item(op->plan.table, walk->space.partition_count, entry, &walk->context->scratch,
                              &place);
     if (rc == 0)
-        rc = look_up(walk->context, &place, NULL, &item);
-    if (rc == 0 && (name = find_unseen(op, entry, &item)) != NULL)
-        rc = get_record(walk->context, walk->key, &newest); /* the item may be newer than the walk */
-    if (rc != 0 || name == NULL || !pl_bytes_equal(newest, walk->record))
+        rc = look_up(walk->context, &place, NULL, &row.item);
+    if (rc != 0 || find_unseen(op, entry, &row.item) == NULL)
         return rc == PL_ENOTFOUND ? 0 : rc;
-    return pl_operation_refuse(
-        op, PL_EINVALID,
-        "the filter tests %.*s, which an item has, but its entry in the index %.*s lacks: "
-        "return that attribute from project",
-        (int)pl_bytes_shortened(*name, PL_KEY_ATTRIBUTE_NAME_MAX).len, name->data,
-        (int)op->plan.index->name.len, op->plan.index->name.data);
+    /* The item may be newer than the walk, and then so is its entry. */
+    rc = get_record(walk->context, walk->key, &newest);
+    if (rc != 0 || !pl_bytes_equal(newest, walk->record))
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    return pl_read_check_filter(op, row);
 }
 
 static void add_key_attributes(struct pl_builder *b, const struct pl_key_attribute *attributes,
@@ -860,7 +869,7 @@ static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
     int rc;
 
     walk.space = pl_read_keyspace(op, context->partition_count);
-    walk.checks_filter = filters_computed(op);
+    walk.checks_filter = pl_read_filters_computed(op);
     walk.page_bytes = op->asked.walk.page_bytes;
     if (op->name == PL_OP_SCAN)
         rc = scan(&walk);

@@ -63,6 +63,13 @@ struct pl_read_row {
  */
 int pl_read_offer(struct pl_read_context *context, struct pl_operation *op, struct pl_read_row row);
 
+/**
+ * A filter would take an attribute that a `project` function has not returned for absent, and so pass what it should hide. Only the
+ * rows show that. If the first function is true, a walk checks its rows with the second, which refuses `op` with PL_EINVALID.
+ */
+bool pl_read_filters_computed(const struct pl_operation *op);
+int pl_read_check_filter(struct pl_operation *op, struct pl_read_row row);
+
 /** Adjacent partitions. */
 struct pl_span {
     uint16_t first, last;

@@ -31,6 +31,7 @@ struct pl_result_page {
     struct pl_probe *probe; /* of a search */
     struct pl_buf rows, scratch;
     struct pl_bytes start, end; /* the rows come after the first, and not after the second. Empty: no bound */
+    bool checks_filter;         /* the items are fetched only for pl_read_check_filter() */
 };
 
 /** `request` must not be prepared, and `page` must not move. Close it after a failure too. */

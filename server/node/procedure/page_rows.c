@@ -207,6 +207,8 @@ static int open_rows(struct pl_result_page *page)
 {
     const struct pl_asked_walk *walk = &page->request->asked.walk;
 
+    page->checks_filter = pl_read_filters_computed(&page->parsed) && !page->parsed.plan.index->global;
+    page->parsed.plan.walk.fetches_item |= page->checks_filter;
     page->parsed.row = pass_on;
     page->stored.row = take_stored;
     page->stored.plan.read_set = page->request->plan.read_set;
@@ -235,6 +237,18 @@ static int compare_positions(const void *a, const void *b)
     return pl_bytes_compare(((const struct row *)a)->position, ((const struct row *)b)->position);
 }
 
+static int offer(struct pl_result_page *page, struct pl_read_context *context, struct pl_read_row row)
+{
+    if (page->checks_filter) {
+        int rc = pl_read_check_filter(&page->parsed, row);
+
+        if (rc != 0)
+            return pl_operation_fail(page->request, rc, page->parsed.reply.why);
+        row.item = row.entry;
+    }
+    return pl_read_offer(context, &page->parsed, row);
+}
+
 static int give_rows(struct pl_result_page *page)
 {
     struct pl_read_context context = { 0 };
@@ -245,8 +259,7 @@ static int give_rows(struct pl_result_page *page)
     if (count > 0)
         qsort(rows, count, sizeof *rows, compare_positions);
     for (size_t i = 0; i < count && rc == 0; i++)
-        rc = pl_read_offer(&context, &page->parsed,
-                           rows[page->parsed.asked.walk.descending ? count - 1 - i : i].read);
+        rc = offer(page, &context, rows[page->parsed.asked.walk.descending ? count - 1 - i : i].read);
     pl_read_context_deinit(&context);
     return rc < 0 ? rc : 0;
 }

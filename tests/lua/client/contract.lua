@@ -64,7 +64,7 @@ case("updates by a table, without placeholders or reserved words", function(db)
     { condition = "#s = :s", names = { s = "Status" }, values = { s = "new" } }))
   assert(db:transact { { update = "Things", key = key(1), expression = { remove = { "Tags" }, set = { Status = 1 } },
     condition = "Count < 1" } })
-  same({ Status = 1, Count = 0.5 }, updated {})
+  same({ Status = 1, Count = 0.5 }, updated())
   local wide = {}
   for n = 1, 255 do wide["attribute " .. n] = n end
   same(255, updated { set = wide }["attribute 255"])

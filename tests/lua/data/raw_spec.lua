@@ -72,11 +72,11 @@ describe("a raw write", function()
   it("is not confused with an attribute named RAW", function()
     local put = 'PUT Seen {"Id":1,"RAW":1,"DRAW":1,"M":{"RAW":1}}'
     at:ask(put)
-    for _, test in ipairs { "RAW = 1", "Id = RAW", "Id = DRAW", "Id = M. RAW", "Id BETWEEN 0 and RAW" } do
+    for _, test in ipairs { "RAW = 1", "1 = RAW", "1 = DRAW", "1 = M. RAW", "1 BETWEEN 0 and RAW" } do
       at:ask(put .. " IF " .. test)
     end
     at:ask 'UPDATE Seen {"Id":1} SET RAW = RAW + 1'
     assert.matches('{"RAW":2}', at:ask 'GET Seen {"Id":1} SELECT RAW')
-    at:ask 'DEL Seen {"Id":1} IF Id < RAW RAW'
+    at:ask 'DEL Seen {"Id":1} IF 1 < RAW RAW'
   end)
 end)

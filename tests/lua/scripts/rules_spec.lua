@@ -341,6 +341,20 @@ describe("the rules", function()
     assert.are.equal("00", japan.db:call("times")[1])
   end)
 
+  it("need the upgrade of an older database for on_failure = ANY #long #upgrade", function()
+    local previous, path = os.getenv "PL_PREVIOUS", scratch.directory() .. "/db"
+    if not previous then return pending "it needs PL_PREVIOUS" end
+    require("release").create_directory(previous, path)
+    local put = "function(db) db:put('Things', { Id = 'a' }, { " .. NEW .. ANY .. " }) end"
+    local db = scratch.open { path = path, log = "off", scripts = scratch.scripts {
+      ["a.lua"] = module(("procedures = { p = %s }, jobs = { j = { run = %s } }"):format(put, put)) } }
+    has("perilune upgrade", select(2, db:call "p"))
+    has("perilune upgrade", select(2, db:run_job "j"))
+    assert(db:upgrade())
+    assert(db:call "p")
+    assert(db:run_job "j")
+  end)
+
   it("fail a call whose result has an undeclared field, and it writes nothing", function()
     local db = open { ["a.lua"] = module [[procedures = { show = {
       result = { type = "L", of = { type = "M", fields = { Id = "S" } } },
@@ -372,6 +386,19 @@ describe("the rules", function()
       end
     end)
   end
+
+  it("check the filter of a computed index after the transaction's own writes too", function()
+    local db = open { ["a.lua"] = module [[sort_key = "No:N", indexes = { ByKey = { sort_key = "Key:N",
+      project = function(item) return { Key = item.No, Note = item.Note } end } },
+      procedures = { find = function(db, args)
+        db:put("Things", { Id = "a", No = 2, New = 1 })
+        return db:query_page("Things/ByKey", { Id = "a" }, { filter = args.filter }).items
+      end }]] }
+    assert(db:put("Things", { Id = "a", No = 1, Note = "n", Private = 1 }))
+    has("the filter tests Private", select(2, db:call("find", { filter = "Private <> 1" })))
+    has("the filter tests New", select(2, db:call("find", { filter = "New <> 1" })))
+    assert.are.same({ { Id = "a", No = 1, Key = 1, Note = "n" } }, db:call("find", { filter = 'Note = "n"' }))
+  end)
 
   it("refuse a filter on what an item has and its computed entry lacks", function()
     local db = open { ["a.lua"] = module [[attributes = { Note = "S?" }, indexes = { ByKey = { partition_key = "Key:S",

@@ -306,7 +306,7 @@ static void an_item_kept_too_long_fails_politely(void)
     bool unchanged = false;
     struct fixture f;
 
-    CHECK(load(&f, "if kept then return { A = kept.A } end kept = new list = new.L return new") == 0);
+    CHECK(load(&f, "if kept then return { A = kept.A } end kept = new return new") == 0);
     item = small_item(&f);
     CHECK(write_item(&f, &item, &out, &unchanged) == 0);
     CHECK(write_item(&f, &item, &out, &unchanged) == PL_ESCRIPT);
@@ -347,7 +347,7 @@ static int write_once(struct fixture *f)
     if (rc == 0)
         rc = pl_script_condition(f->table, 0, NULL, &item, &args, &holds, &f->why);
     if (rc == 0)
-        rc = pl_script_project(f->table, 0, &item, NULL, &f->arena, &f->out, &entry, &kind, &f->why);
+        rc = pl_script_project(f->table, 0, &item, &f->arena, &f->out, &entry, &kind, &f->why);
     return rc;
 }
 

@@ -208,12 +208,11 @@ static void a_projection_computes_an_entry_or_none(void)
     at = (uint32_t)(pl_table_index(pl_script_definition(f.script, 0), pl_str("ByUser")) -
                     pl_script_definition(f.script, 0)->indexes);
     item = message(&f, 0, "0123456789012345678901234567890123456789and more");
-    CHECK(pl_script_project(f.table, at, &item, NULL, &f.arena, &f.buf, &out, &kind, &f.why) == 0 &&
+    CHECK(pl_script_project(f.table, at, &item, &f.arena, &f.buf, &out, &kind, &f.why) == 0 &&
           kind == PL_PROJECTED_ITEM);
     CHECK(pl_item_find(out, pl_str("Preview"), &value) && value.payload.len == 40);
     CHECK(!pl_item_find(out, pl_str("MsgID"), &value));
-    CHECK(pl_script_project(f.table, 1 - at, &item, NULL, &f.arena, &f.buf, &out, &kind, &f.why) ==
-          PL_ESCRIPT);
+    CHECK(pl_script_project(f.table, 1 - at, &item, &f.arena, &f.buf, &out, &kind, &f.why) == PL_ESCRIPT);
     teardown(&f);
 }
 

@@ -30,6 +30,7 @@ static void check_truths(const struct truth *truths, size_t count)
         struct pl_item item;
 
         request_init(&r, NULL, NULL);
+        request_define_names(&r, truths[i].text);
         item = request_item(&r, stored);
         CHECK_MSG(test(&r, truths[i].text, &item) == truths[i].with_item, "%s, with an item", truths[i].text);
         CHECK_MSG(test(&r, truths[i].text, NULL) == truths[i].without, "%s, without", truths[i].text);
@@ -57,14 +58,14 @@ static void comparators_compare_what_has_one_type(void)
         { "neg < 0", true, false },
         { "s < \"help\"", true, false },
         { "s > \"hell\"", true, false },
-        { "n < s", false, false },
-        { "n > s", false, false },
-        { "n <> s", true, true },
+        { "n < #s", false, false },
+        { "n > #s", false, false },
+        { "n <> #s", true, true },
         { "7 = n", true, false },
         { "8 > n", true, false },
         { "yes = true", true, false },
-        { "yes < s", false, false },
-        { "nil = null", true, false },
+        { "yes < #s", false, false },
+        { "#nil = null", true, false },
         { "l[0] = 1", true, false },
         { "l[2] = [3]", true, false },
         { "l[3] = {\"k\":\"v\"}", true, false },
@@ -86,17 +87,17 @@ static void comparators_compare_what_has_one_type(void)
 static void what_is_missing_equals_nothing(void)
 {
     static const struct truth truths[] = {
-        { "gone = other", false, false },
-        { "gone <> other", true, true },
-        { "NOT gone = other", true, true },
-        { "NOT gone <> other", false, false },
+        { "gone = #other", false, false },
+        { "gone <> #other", true, true },
+        { "NOT gone = #other", true, true },
+        { "NOT gone <> #other", false, false },
         { "gone < 1", false, false },
         { "gone >= 1", false, false },
         { "NOT gone < 1", true, true },
         { "gone IN (1, 2)", false, false },
         { "1 IN (gone, n, 1)", true, true },
         { "gone BETWEEN 1 AND 2", false, false },
-        { "n BETWEEN gone AND 9", false, false },
+        { "n BETWEEN #gone AND 9", false, false },
         { "contains(gone, 1)", false, false },
         { "begins_with(gone, \"a\")", false, false },
         { "attribute_type(gone, \"S\")", false, false },
@@ -122,7 +123,7 @@ static void between_and_in_include_their_ends(void)
         { "n in (\"7\", 7)", true, false },
         { "l[2] IN ([3], 4)", true, false },
         { "size(s) IN (5)", true, false },
-        { "size(s) BETWEEN 1 AND n", true, false },
+        { "size(s) BETWEEN 1 AND #n", true, false },
     };
 
     CHECK_TRUTHS(truths);
@@ -140,12 +141,12 @@ static void functions_ask_about_operands(void)
         { "attribute_type(s, \"S\")", true, false },
         { "attribute_type(n, \"S\")", false, false },
         { "attribute_type(ns, \"NS\")", true, false },
-        { "attribute_type(nil, \"NULL\")", true, false },
+        { "attribute_type(#nil, \"NULL\")", true, false },
         { "attribute_type(5, \"N\")", true, true },
         { "begins_with(s, \"hel\")", true, false },
         { "begins_with(s, \"hello!\")", false, false },
         { "begins_with(s, \"\")", true, false },
-        { "begins_with(s, s2)", false, false },
+        { "begins_with(s, #s2)", false, false },
         { "begins_with(b, {\"$binary\":\"AQI=\"})", true, false },
         { "begins_with(b, \"a\")", false, false },
         { "begins_with(n, \"7\")", false, false },
@@ -181,7 +182,7 @@ static void size_counts_characters_bytes_and_elements(void)
         { "size(e) = 0", true, false },       { "size(el) = 0", true, false },
         { "size(em) < 1", true, false },      { "size(s) < size(gone)", false, false },
         { "size(s) = size(u)", true, false }, { "size(n) <> 0", true, true },
-        { "size((s)) = 5", true, false },     { "size(\"abc\") = 3", true, true },
+        { "size((s)) = 5", true, false },     { "3 = size(\"abc\")", true, true },
     };
 
     CHECK_TRUTHS(truths);
@@ -276,8 +277,9 @@ static void the_paths_come_in_the_order_of_the_text(void)
     struct request r;
 
     request_init(&r, NULL, NULL);
-    CHECK(pl_condition_parse(&r.params, PL_EXPR_FILTER, pl_str("b.c = 1 AND size(a) < 2 OR z IN (y, 1)"),
-                             &condition, &r.why) == 0);
+    CHECK(pl_condition_parse(&r.params, PL_EXPR_FILTER,
+                             pl_str("b.c = 1 AND size(a) < 2 OR z IN (size(y), 1)"), &condition,
+                             &r.why) == 0);
     paths = pl_condition_paths(condition);
     CHECK(paths.count == 4);
     CHECK(pl_bytes_equal(paths.paths[0]->steps[0].name, pl_str("b")) && paths.paths[0]->step_count == 2);

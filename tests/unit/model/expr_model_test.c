@@ -291,6 +291,13 @@ static struct value *value_of(const struct operand *o, struct value *item)
 
 /* ---- conditions ---- */
 
+/* After the first operand, a bare name would be refused. */
+static void write_later_operand(struct text *t, const struct operand *o)
+{
+    add(t, o->kind == PATH ? "#" : "");
+    write_operand(t, o);
+}
+
 struct condition {
     enum {
         OR,
@@ -357,7 +364,7 @@ static void write_call(struct text *t, const char *function, const struct condit
         add(t, ", \"%s\"", type_names[c->type]);
     } else if (c->kind == BEGINS || c->kind == CONTAINS) {
         add(t, ", ");
-        write_operand(t, &c->operands[1]);
+        write_later_operand(t, &c->operands[1]);
     }
     add(t, ")");
 }
@@ -393,10 +400,10 @@ static void write_condition(struct text *t, const struct condition *c)
     } else {
         write_operand(t, &c->operands[0]);
         add(t, " %s %s", words[c->kind], c->kind == IN ? "(" : "");
-        write_operand(t, &c->operands[1]);
+        write_later_operand(t, &c->operands[1]);
         if (c->kind == BETWEEN || c->kind == IN) {
             add(t, c->kind == IN ? ", " : " AND ");
-            write_operand(t, &c->operands[2]);
+            write_later_operand(t, &c->operands[2]);
         }
         add(t, c->kind == IN ? ")" : "");
     }
@@ -761,6 +768,7 @@ static void conditions_agree_with_the_model(void)
         condition = random_condition(3);
         write_condition(&text, condition);
         request_init(&r, NULL, NULL);
+        request_define_names(&r, text.at);
         if (pl_condition_parse(&r.params, PL_EXPR_FILTER, pl_str(text.at), &parsed, &r.why) == 0) {
             struct pl_item stored = stored_item(&r, item);
             bool expected = judge(condition, item);

@@ -51,6 +51,24 @@ static inline void request_placeholders(struct request *r, const char *json, str
     }
 }
 
+/** Let each #word of `text` stand for the attribute of that name. With literals, a second attribute needs such a placeholder. */
+static inline void request_define_names(struct request *r, const char *text)
+{
+    struct pl_expr_params *params = &r->params;
+
+    params->names = pl_arena_zalloc(&r->arena, strlen(text) + 1, sizeof *params->names);
+    params->names_sorted = NULL;
+    params->name_count = 0;
+    CHECK(params->names != NULL);
+    while ((text = strchr(text, '#')) != NULL) {
+        size_t len = strspn(++text, "abcdefghijklmnopqrstuvwxyz0123456789");
+
+        params->names[params->name_count++] =
+            (struct pl_expr_placeholder){ .name = pl_bytes(text - 1, len + 1),
+                                          .attribute = pl_bytes(text, len) };
+    }
+}
+
 static inline void request_init(struct request *r, const char *names, const char *values)
 {
     memset(r, 0, sizeof *r);

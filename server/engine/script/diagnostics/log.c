@@ -10,7 +10,7 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-enum form { FAILURE, SINGLE_WARNING, SINGLE_SENTENCE, TRACEBACK };
+enum form { FAILURE, SINGLE_WARNING, TRACEBACK };
 
 /* Failures of one kind. */
 struct kind {
@@ -124,8 +124,8 @@ static struct kind **make_room(struct pl_script_log *log)
 }
 
 /* NULL: there is no memory to remember it. */
-static struct kind *find_kind(struct pl_script_log *log, enum form form, const char *event,
-                              struct pl_bytes table, struct pl_bytes function, const char *sentence)
+static struct kind *find_kind(struct pl_script_log *log, const char *event, struct pl_bytes table,
+                              struct pl_bytes function, const char *sentence)
 {
     char place[sizeof log->kinds[0]->place];
     struct kind *kind;
@@ -134,8 +134,7 @@ static struct kind *find_kind(struct pl_script_log *log, enum form form, const c
     for (uint32_t i = 0; i < log->kind_count; i++) {
         kind = log->kinds[i];
         if (kind->event == event && strcmp(kind->place, place) == 0 && is_text(kind->table, table) &&
-            is_text(kind->function, function) &&
-            (form != SINGLE_SENTENCE || strcmp(kind->last.text, sentence) == 0))
+            is_text(kind->function, function))
             return kind;
     }
     kind = new_kind(event, table, function, place);
@@ -173,12 +172,12 @@ static void note(struct pl_script_log *log, enum form form, enum pl_log_level le
     sentence = pl_script_log_redact(log, sentence, &redacted);
     now_ns = pl_clock_monotonic_ns(&log->clock);
     pthread_mutex_lock(&log->lock);
-    kind = find_kind(log, form, event, table, function, sentence);
+    kind = find_kind(log, event, table, function, sentence);
     if (kind != NULL) {
         kind->last_ns = now_ns;
         kind->last_ms = pl_clock_wall_ms(&log->clock);
     }
-    if (kind != NULL && ((form != SINGLE_WARNING && form != SINGLE_SENTENCE) || kind->count == 0)) {
+    if (kind != NULL && (form != SINGLE_WARNING || kind->count == 0)) {
         kind->form = form;
         kind->level = level;
         kind->count++;
@@ -200,12 +199,6 @@ void pl_script_log_once(struct pl_script_log *log, const char *event, struct pl_
                         const char *sentence)
 {
     note(log, SINGLE_WARNING, PL_LOG_WARN, event, pl_str(""), function, sentence);
-}
-
-void pl_script_log_each_once(struct pl_script_log *log, const char *event, struct pl_bytes function,
-                             const char *sentence)
-{
-    note(log, SINGLE_SENTENCE, PL_LOG_WARN, event, pl_str(""), function, sentence);
 }
 
 void pl_script_log_traceback(struct pl_script_log *log, const char *function, const char *calls)

@@ -50,10 +50,6 @@ void pl_script_log_failure(struct pl_script_log *log, enum pl_log_level level, c
 void pl_script_log_once(struct pl_script_log *log, const char *event, struct pl_bytes function,
                         const char *sentence);
 
-/** The same, but once for each sentence. The caller must bound their number. */
-void pl_script_log_each_once(struct pl_script_log *log, const char *event, struct pl_bytes function,
-                             const char *sentence);
-
 /** A message that a module logs. `text` begins with the module's name and a colon. */
 void pl_script_log_message(struct pl_script_log *log, enum pl_log_level level, const char *text);
 
