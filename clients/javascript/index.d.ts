@@ -71,19 +71,23 @@ export interface SubscribeOptions {
    * again. By default, the console gets a warning.
    */
   onOutage?: (error: PeriluneError | undefined) => void;
+  /**
+   * Gets each refusal of the procedure, and the loop goes on. By default, the
+   * loop throws it.
+   */
+  onRefusal?: (refusal: Refusal) => unknown;
 }
 
 /**
  * Yields the current result, and then each different one. A slow consumer gets
  * only the newest. Leaving the loop closes it.
  */
-export interface Subscription<Result>
-  extends AsyncIterableIterator<Result | Refusal> {
+export interface Subscription<Result> extends AsyncIterableIterator<Result> {
   /**
    * Reads again, and resolves to a result that includes all earlier writes. The
-   * loop gets it too, if it is different.
+   * loop gets it too, if it is different. A refusal is thrown.
    */
-  refresh(): Promise<Result | Refusal>;
+  refresh(): Promise<Result>;
   /** Ends the loop without an error. */
   close(): void;
 }

@@ -43,6 +43,8 @@ async function relay(db, room, response) {
   /** @param {Error | undefined} error */
   const onOutage = (error) =>
     send("notice", error ? "The database does not answer. Trying again." : "");
+  /** @param {Refusal} refusal */
+  const onRefusal = (refusal) => send("notice", refusal.message);
 
   response
     .on("close", () => left.abort())
@@ -53,13 +55,9 @@ async function relay(db, room, response) {
   for await (const result of db.subscribe(
     "conversation",
     { room },
-    { signal, onOutage },
+    { signal, onOutage, onRefusal },
   )) {
-    if (result instanceof Refusal) {
-      send("notice", result.message);
-    } else {
-      send("messages", result);
-    }
+    send("messages", result);
     if (response.writableNeedDrain) {
       await once(response, "drain", { signal });
     } // so a slow browser skips results

@@ -39,7 +39,7 @@ export class PeriluneError extends Error {
 }
 
 export class Refusal extends PeriluneError {
-  name = "Refusal";
+  name = /** @type {const} */ ("Refusal");
 
   /**
    * @param {{ code?: string, message: string, data?: unknown, duplicate?: unknown }} json

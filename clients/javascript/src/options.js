@@ -5,7 +5,7 @@
 const KNOWN = {
   call: ["token", "waitMs", "signal", "timeoutMs"],
   read: ["signal", "timeoutMs"],
-  subscribe: ["signal", "onOutage"],
+  subscribe: ["signal", "onOutage", "onRefusal"],
 };
 const WARNINGS_MAX = 256;
 

@@ -3,7 +3,12 @@
 // Subscriptions to it.
 // Versions have no order. Results are in order only because a poller has one
 // request under way at a time.
-import { cancellation, PeriluneError, resultOrRefusal } from "./errors.js";
+import {
+  cancellation,
+  PeriluneError,
+  Refusal,
+  resultOrRefusal,
+} from "./errors.js";
 import { backoffMs, sleep } from "./timers.js";
 
 const WAIT_MS = 25_000;
@@ -171,15 +176,20 @@ export class Subscription {
   async next() {
     const poller = this.#start();
     const refresh = this.#lastRefresh;
-    for (; poller && !this.#isClosed; await this.#woken()) {
+    while (poller && !this.#isClosed) {
       if (
         poller.refreshesDone < refresh ||
         poller.answer?.version === this.#yieldedVersion
       ) {
+        await this.#woken();
         continue;
       }
       this.#yieldedVersion = poller.answer?.version;
-      return { done: false, value: resultOrRefusal(poller.answer) };
+      const value = resultOrRefusal(poller.answer);
+      if (!(value instanceof Refusal)) {
+        return { done: false, value };
+      }
+      await this.#handleRefusal(value);
     }
     if (this.#error) {
       throw this.#error;
@@ -204,7 +214,11 @@ export class Subscription {
     }
     clearTimeout(timer);
     if (poller.refreshesDone >= refresh) {
-      return resultOrRefusal(poller.answer);
+      const result = resultOrRefusal(poller.answer);
+      if (result instanceof Refusal) {
+        throw result;
+      }
+      return result;
     }
     if (isLate) {
       throw new PeriluneError(
@@ -244,6 +258,19 @@ export class Subscription {
     this.#reportedOutage = this.#poller?.outage;
     try {
       this.options.onOutage?.(this.#reportedOutage);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** @param {Refusal} refusal */
+  async #handleRefusal(refusal) {
+    if (!this.options.onRefusal) {
+      this.fail(refusal);
+      return;
+    }
+    try {
+      await this.options.onRefusal(refusal);
     } catch (error) {
       this.fail(error);
     }

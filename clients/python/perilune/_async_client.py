@@ -8,7 +8,7 @@ from typing import Any
 from ._async_subscription import AsyncPoller, AsyncSubscription
 from ._async_transport import AsyncTransport
 from ._endpoints import Authority, Endpoints, Request, prepare_call
-from ._errors import UnknownOutcome, cancellation, result_of_read
+from ._errors import OnRefusal, UnknownOutcome, cancellation, result_of_read
 from ._values import Args, decode, encode_args
 
 
@@ -67,13 +67,16 @@ class AsyncClient:
         request = Request(name, encode_args(args))
         return result_of_read(await self._transport.send(request, timeout))
 
-    def subscribe(self, name: str, args: Args = None) -> AsyncSubscription:
+    def subscribe(
+        self, name: str, args: Args = None, *, on_refusal: OnRefusal | None = None
+    ) -> AsyncSubscription:
         """Follows a procedure that only reads.
 
-        Subscriptions with equal names and arguments share one request.
+        Subscriptions with equal names and arguments share one request. The loop raises
+        a refusal, unless `on_refusal` handles it.
         """
         request = Request(name, encode_args(args))
-        return AsyncSubscription(lambda: self._find_poller(request))
+        return AsyncSubscription(lambda: self._find_poller(request), on_refusal)
 
     async def close(self) -> None:
         """Ends all subscriptions, and closes the connections."""

@@ -2,12 +2,21 @@
 """The subscriptions of an AsyncClient."""
 
 import asyncio
+import inspect
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 from ._async_transport import AsyncTransport
 from ._endpoints import Request
-from ._errors import PeriluneError, cancellation, late_refresh, result_or_refusal
+from ._errors import (
+    OnRefusal,
+    PeriluneError,
+    Refusal,
+    cancellation,
+    late_refresh,
+    result_of_read,
+    result_or_refusal,
+)
 from ._feed import Feed
 
 
@@ -59,13 +68,16 @@ class AsyncPoller:
 
 
 class AsyncSubscription:
-    """Yields the current result or Refusal, and then each different one.
+    """Yields the current result, and then each different one.
 
     A slow consumer gets only the newest. Leaving its loop or its `async with` closes
     the subscription.
     """
 
-    def __init__(self, find_poller: Callable[[], AsyncPoller]) -> None:
+    def __init__(
+        self, find_poller: Callable[[], AsyncPoller], on_refusal: OnRefusal | None
+    ) -> None:
+        self._on_refusal = on_refusal
         self._find_poller = find_poller
         # It is found at the first use, so that an unused subscription sends nothing.
         self._poller: AsyncPoller | None = None
@@ -85,6 +97,15 @@ class AsyncSubscription:
                 yield result
 
     async def __anext__(self) -> Any:
+        while isinstance(result := await self._next_answer(), Refusal):
+            if not self._on_refusal:
+                self.close()
+                raise result
+            if inspect.isawaitable(handling := self._on_refusal(result)):
+                await handling
+        return result
+
+    async def _next_answer(self) -> Any:
         while not self._is_closed:
             answer = self._start().feed.answer
             if answer["version"] != self._yielded_version:
@@ -96,7 +117,7 @@ class AsyncSubscription:
     async def refresh(self) -> Any:
         """Reads again, and returns a result that includes all earlier writes.
 
-        The loop gets it too, if it differs.
+        The loop gets it too, if it differs. A refusal is raised.
         """
         poller = self._start()
         refresh = poller.refresh()
@@ -107,7 +128,7 @@ class AsyncSubscription:
                     await self._changed.wait()
         except TimeoutError:
             raise late_refresh() from poller.feed.outage
-        return result_or_refusal(poller.feed.answer)
+        return result_of_read(poller.feed.answer)
 
     def close(self) -> None:
         """Ends the loop without an error."""

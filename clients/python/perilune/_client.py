@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from ._endpoints import Authority, Endpoints, Request, prepare_call
-from ._errors import UnknownOutcome, cancellation, result_of_read
+from ._errors import OnRefusal, UnknownOutcome, cancellation, result_of_read
 from ._session import Session
 from ._subscription import Subscription
 from ._values import Args, decode, encode_args
@@ -63,12 +63,15 @@ class Client:
         request = Request(name, encode_args(args))
         return result_of_read(self._session().send(request, timeout))
 
-    def subscribe(self, name: str, args: Args = None) -> Subscription:
+    def subscribe(
+        self, name: str, args: Args = None, *, on_refusal: OnRefusal | None = None
+    ) -> Subscription:
         """Follows a procedure that only reads.
 
-        Subscriptions with equal names and arguments share one request.
+        Subscriptions with equal names and arguments share one request. The loop raises
+        a refusal, unless `on_refusal` handles it.
         """
-        return Subscription(self._session, Request(name, encode_args(args)))
+        return Subscription(self._session, Request(name, encode_args(args)), on_refusal)
 
     def close(self) -> None:
         """Cancels the requests of all threads, and ends the subscriptions."""

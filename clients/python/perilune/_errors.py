@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The errors, and what each of them says about a retry."""
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -170,6 +171,9 @@ def connection_failure(endpoint: str, cause: Exception, may_have_run: bool) -> F
 
 def late_refresh() -> PeriluneError:
     return PeriluneError("TimeoutException", "the refresh got no answer in time")
+
+
+OnRefusal = Callable[[Refusal], object]
 
 
 def result_or_refusal(answer: dict[str, Any]) -> Any:

@@ -5,7 +5,15 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from ._endpoints import Request
-from ._errors import PeriluneError, cancellation, late_refresh, result_or_refusal
+from ._errors import (
+    OnRefusal,
+    PeriluneError,
+    Refusal,
+    cancellation,
+    late_refresh,
+    result_of_read,
+    result_or_refusal,
+)
 from ._session import Poller, Session
 
 
@@ -15,7 +23,13 @@ class Subscription:
     It belongs to the process that uses it first. After a fork, subscribe again.
     """
 
-    def __init__(self, find_session: Callable[[], Session], request: Request) -> None:
+    def __init__(
+        self,
+        find_session: Callable[[], Session],
+        request: Request,
+        on_refusal: OnRefusal | None,
+    ) -> None:
+        self._on_refusal = on_refusal
         self._find_session = find_session
         self._request = request
         # Both are found at the first use, so that an unused one sends nothing.
@@ -35,6 +49,14 @@ class Subscription:
                 yield result
 
     def __next__(self) -> Any:
+        while isinstance(result := self._next_answer(), Refusal):
+            if not self._on_refusal:
+                self.close()
+                raise result
+            self._on_refusal(result)
+        return result
+
+    def _next_answer(self) -> Any:
         with self._own_session().lock:
             poller = self._start()
             while poller and self._is_open(poller):
@@ -48,7 +70,7 @@ class Subscription:
     def refresh(self) -> Any:
         """Reads again, and returns a result that includes all earlier writes.
 
-        The loop gets it too, if it differs.
+        The loop gets it too, if it differs. A refusal is raised.
         """
         session = self._own_session()
         with session.lock:
@@ -109,4 +131,4 @@ class Subscription:
             raise late_refresh() from poller.feed.outage
         if poller.feed.refreshes_done < refresh:
             raise poller.error or cancellation()
-        return result_or_refusal(poller.feed.answer)
+        return result_of_read(poller.feed.answer)

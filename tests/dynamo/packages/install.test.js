@@ -49,11 +49,11 @@ describe("the installed packages", () => {
       result = { type = "L", of = { type = "M", fields = { Id = "S", Seats = "NS" } } }, run = function() return {} end } } }` });
     const wrong = ['db.call("none");', 'db.call("hold");', 'db.call("hold", { kind: "soft" });', 'db.read("hold", { kind, week: 1 });',
       'db.subscribe("hold", { kind, tags: ["a"] });', 'db.read("hold", { kind }, { token: "a" });', '(await db.call("hold", { kind }))[0].Name;',
-      'for await (const rows of db.subscribe("hold", { kind })) rows.length;'];
-    const lines = ['import { connect, Refusal } from "perilune-client";', 'import type { paths } from "./api.js";',
+      'for await (const rows of db.subscribe("hold", { kind })) rows.code;'];
+    const lines = ['import { connect } from "perilune-client";', 'import type { paths } from "./api.js";',
       'const db = connect<paths>({ endpoints: "", fetch }), kind = "firm";', 'db.call("plain"); db.call("plain", { any: new Set([1]) });',
       '(await db.call("hold", { kind, weeks: 2n, tags: new Set(["a"]), photo: new Uint8Array() }))[0].Seats.has(1);',
-      'for await (const rows of db.subscribe("hold", { kind })) rows instanceof Refusal ? rows.code : rows.map((row) => row.Id.trim());',
+      'for await (const rows of db.subscribe("hold", { kind }, { onRefusal: (refusal) => refusal.code })) rows.map((row) => row.Id.trim());',
       '(await connect({ endpoints: "" }).call("any", { a: 1 })).any;', ...wrong];
     writeFileSync(`${cwd}/api.d.ts`, astToString(await openapiTS(await execute(["perilune", "openapi", "--scripts", scripts]))));
     writeFileSync(`${cwd}/typed.ts`, lines.join("\n"));

@@ -165,16 +165,27 @@ describe("the JavaScript client", () => {
     await assert.rejects(connect({ endpoints: secure.endpoint }).subscribe("echo", {}, { onOutage }).next(), /certificate/);
   });
 
-  it("shares one poll, yields refusals, and gives a slow consumer the newest result", async (t) => {
+  it("shares one poll, and gives a slow consumer the newest result", async (t) => {
     const id = "shared", client = faulty(id, "none");
     const [slow, ...all] = Array.from({ length: 1000 }, (_, i) => client.subscribe("even", i % 2 ? { id, a: 1 } : { a: 1, id }));
     t.after(() => [slow, ...all].forEach((each) => each.close()));
     for (const each of [slow, ...all]) assert.equal((await next(each)).pop(), 0);
     await db.call("add", { id });
-    for (const each of all) assert.ok(await next(each) instanceof Refusal);
+    await assert.rejects(all.pop().next(), Refusal);
     await db.call("add", { id });
+    assert.deepEqual(await slow.refresh(), [2]);
     for (const each of [...all, slow]) assert.deepEqual(await next(each), [2]);
     assert.ok(counts[id] < 10);
+  });
+
+  it("ends a loop with a refusal, unless onRefusal handles it", async (t) => {
+    const id = "handled", codes = [];
+    await db.call("add", { id });
+    await assert.rejects(async () => { for await (const result of db.subscribe("even", { id })) assert.fail(result); }, { name: "Refusal", code: "odd" });
+    const evens = db.subscribe("even", { id }, { onRefusal: (refusal) => codes.push(refusal.code) && db.call("add", { id }) });
+    t.after(evens.close);
+    await assert.rejects(evens.refresh(), Refusal);
+    assert.deepEqual([await next(evens), codes], [[2], ["odd"]]);
   });
 
   it("shows an own write after refresh, although the open poll hangs", async (t) => {

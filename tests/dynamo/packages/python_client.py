@@ -215,10 +215,33 @@ class ClientTest(unittest.TestCase):
             slow, *others = [client.subscribe("even", {"id": "shared"}) for _ in range(100)]
             self.assertEqual({next(each).pop() for each in [slow, *others]}, {0})
             db.call("add", {"id": "shared"})
-            self.assertEqual({next(each).code for each in others}, {"odd"})
+            refused, *others = others
+            self.assertEqual(self.fails(Refusal, next, refused).code, "odd")
             db.call("add", {"id": "shared"})
+            self.assertEqual(slow.refresh(), [2])
             self.assertEqual({next(each).pop() for each in [*others, slow]}, {2})
         self.assertLess(requests("shared"), 10)
+
+    def test_a_refusal_ends_a_loop_unless_it_is_handled(self):
+        args, codes = {"id": "handled"}, []
+        def handle(refusal):
+            codes.append(refusal.code)
+            db.call("add", args)
+        async def follow():
+            async with AsyncClient(f"{STAGE}/handled/none") as client:
+                with self.assertRaises(Refusal):
+                    await anext(aiter(client.subscribe("even", args)))
+                async with client.subscribe("even", args, on_refusal=lambda refusal: asyncio.to_thread(handle, refusal)) as evens:
+                    with self.assertRaises(Refusal):
+                        await evens.refresh()
+                    return await anext(evens)
+        db.call("add", args)
+        self.fails(Refusal, list, db.subscribe("even", args))
+        with db.subscribe("even", args, on_refusal=handle) as evens:
+            self.fails(Refusal, evens.refresh)
+            self.assertEqual(next(evens), [2])
+        db.call("add", args)
+        self.assertEqual((asyncio.run(follow()), codes), ([4], ["odd", "odd"]))
 
     def test_refresh_shows_an_own_write_although_the_open_poll_hangs(self):
         with ThreadPoolExecutor(64) as pool, faulty("own", "none,hang").subscribe("count", {"id": "own"}) as counts:
