@@ -348,7 +348,9 @@ static int check_unique(struct write *w)
         return 0;
     if (pl_buf_status(&e->change) != 0)
         return PL_ENOMEM;
-    return pl_unique_check(w->table, pl_buf_view(&e->change), &e->view, NULL, w->op, &e->why);
+    return pl_unique_check(
+        &(struct pl_unique_check){ .before = &e->view, .partition_count = e->partition_count },
+        &(struct pl_unique_write){ w->op, w->table, w->script, pl_buf_view(&e->change) }, &e->why);
 }
 
 /* ---- the effects ------------------------------------------------------------------------------------ */

@@ -162,9 +162,12 @@ static int judge_child(struct pl_transact *transact, struct pl_evaluator *evalua
 
 /* Call this when all children are staged. */
 static int check_unique(const struct pl_transact *transact, struct pl_evaluator *evaluator,
-                        struct pl_operation *op)
+                        struct pl_operation *op, struct pl_script *script)
 {
     const struct pl_buf *writes = &transact->unique_writes;
+    struct pl_unique_check check = { .before = evaluator->view.under,
+                                     .after = &evaluator->view,
+                                     .partition_count = evaluator->partition_count };
     struct unique_write write;
     bool cancelled = false;
 
@@ -172,11 +175,16 @@ static int check_unique(const struct pl_transact *transact, struct pl_evaluator 
         int rc;
 
         memcpy(&write, writes->data + at, sizeof write);
-        rc = pl_unique_check(write.child->plan.table,
-                             pl_bytes(transact->change.data + write.offset, write.len), evaluator->view.under,
-                             &evaluator->view, write.child, &evaluator->why);
+        rc = pl_unique_check(
+            &check,
+            &(struct pl_unique_write){ write.child, write.child->plan.table,
+                                       functions_of(script, write.child->plan.table),
+                                       pl_bytes(transact->change.data + write.offset, write.len) },
+            &evaluator->why);
         if (rc == 0)
             continue;
+        if (rc == PL_EOVERLOAD)
+            return pl_operation_fail(op, rc, &evaluator->why);
         if (rc != PL_EREJECTED)
             return rc;
         pl_operation_fail(write.child, rc, &evaluator->why);
@@ -281,7 +289,7 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
     evaluator->defers_unique = true;
     rc = judge_children(transact, evaluator, op, script, first);
     if (rc == 0)
-        rc = check_unique(transact, evaluator, op);
+        rc = check_unique(transact, evaluator, op, script);
     evaluator->defers_unique = false;
     evaluator->history.is_shared = false;
     evaluator->view = view;

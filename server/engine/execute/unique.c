@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/unique.h"
 
+#include "engine/execute/index.h"
 #include "engine/execute/lock_table.h"
 #include "engine/records/change.h"
+#include "engine/records/place.h"
 #include "model/record.h"
 
 #include <xxhash.h>
@@ -10,6 +12,9 @@
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 enum { KIND_AT = 2, ID_AT = 3, PLAIN_BYTES_MAX = 256 };
+
+/* What one write or transaction may spend on comparing items, while an index is filled. A small item costs 1. */
+enum { COMPARISON_COST_MAX = 4096, COST_OF_FUNCTION = 4, BYTES_PER_COST = 1024 };
 
 static struct pl_bytes skip(struct pl_bytes bytes, size_t len)
 {
@@ -149,39 +154,178 @@ static void describe(const struct pl_table *table, const struct pl_index *index,
     pl_buf_deinit(&bytes);
 }
 
-/* The reply does not name the other item, because a client that may only write must not learn of it. */
-static int refuse(const struct pl_table *table, struct pl_bytes change, struct pl_bytes key,
-                  struct pl_operation *op, struct pl_reason *why)
+static const struct pl_index *index_of(const struct pl_table *table, struct pl_bytes count_key)
 {
     const struct pl_index *index = table->indexes;
+
+    while (index->id != pl_get_be32(count_key.data + ID_AT))
+        index++;
+    return index;
+}
+
+/* The reply does not name the other item, because a client that may only write must not learn of it. */
+static int refuse(const struct pl_unique_write *write, struct pl_bytes key, struct pl_reason *why)
+{
+    const struct pl_index *index = index_of(write->table, key);
     struct pl_item entry;
 
-    while (index->id != pl_get_be32(key.data + ID_AT))
-        index++;
-    if (find_entry(index, change, key, &entry))
-        describe(table, index, entry, op);
+    if (find_entry(index, write->change, key, &entry))
+        describe(write->table, index, entry, write->op);
     return pl_reason_set(
         why, PL_EREJECTED, PL_DUPLICATE_REFUSAL "%.*s already has an item with this %.*s and %.*s",
         NAME(index->name), NAME(index->keys.partition[0].name), NAME(index->keys.sort[0].name));
 }
 
-int pl_unique_check(const struct pl_table *table, struct pl_bytes change, const struct pl_write_view *before,
-                    const struct pl_write_view *after, struct pl_operation *op, struct pl_reason *why)
+/* ---- while an index is filled ----------------------------------------------------------------------- */
+
+/* A search for a value among the items of the write's partition key. Its steps return FOUND, TOO_MANY, 0 or a failure. */
+struct search {
+    struct pl_unique_check *check;
+    const struct pl_place *own; /* the written item */
+    struct pl_bytes prefix;     /* of the keys of those items */
+    const struct pl_index *index;
+    struct pl_bytes value; /* the key of its count */
+    struct pl_index_work work;
+};
+
+enum { FOUND = 1, TOO_MANY };
+
+static int compare_item(struct search *s, struct pl_item item)
 {
+    struct pl_reason unheard = { 0 };
+    struct pl_index_entry entry;
+    struct pl_key value;
+    int rc = pl_index_entry_of(&s->work, s->index, &item, &entry, &unheard);
+
+    if (rc == 0)
+        rc = pl_unique_key(s->index, &entry.place, &value);
+    pl_arena_reset(s->work.arena);
+    if (rc != 0)
+        return rc == PL_ENOTFOUND || pl_index_cannot_take(rc) ? 0 : rc;
+    return pl_bytes_equal(pl_key_view(&value), s->value) ? FOUND : 0;
+}
+
+static int search_record(struct search *s, struct pl_bytes key, struct pl_bytes record)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    int rc = pl_record_open(record, &cursor);
+
+    while (rc == 0 && pl_record_next(&cursor, &entry)) {
+        s->check->cost += entry.item.size_bytes / BYTES_PER_COST +
+                          (s->index->projection == PL_PROJECT_FUNCTION ? COST_OF_FUNCTION : 0);
+        if (!pl_bytes_equal(key, s->own->key) || !pl_bytes_equal(entry.full_key, s->own->full))
+            rc = compare_item(s, entry.item);
+    }
+    return rc;
+}
+
+static bool is_searched_key(void *search, struct pl_bytes key)
+{
+    return pl_bytes_has_prefix(key, ((const struct search *)search)->prefix);
+}
+
+/* The cursor misses new items that are in flight. They have their counts, unless they are older than the index. */
+static int search_items(struct search *s)
+{
+    const struct pl_write_view *view = s->work.view, *before = s->check->before;
+    struct pl_bytes key, record;
+    int rc;
+
+    if (!before->same_catalog && pl_inflight_any(before->inflight, is_searched_key, s))
+        return TOO_MANY;
+    rc = pl_snapshot_seek_in(view->snapshot, s->prefix, PL_KEY_PREFIX_BYTES, &key, &record);
+    while (rc == 0 && pl_bytes_has_prefix(key, s->prefix)) {
+        if (++s->check->cost > COMPARISON_COST_MAX)
+            return TOO_MANY;
+        if (pl_write_view_overlaid(view, key, &record) != PL_INFLIGHT_TOMBSTONE)
+            rc = search_record(s, key, record);
+        pl_snapshot_release_step(view->snapshot);
+        if (rc == 0)
+            rc = pl_snapshot_next(view->snapshot, &key, &record);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* A write that keeps its item's value only gives it the entry that the backfill would. */
+static int search_other_holder(struct search *s)
+{
+    struct pl_item old;
+    int rc = pl_place_get(s->own, s->check->before, &old);
+
+    if (rc == 0)
+        rc = compare_item(s, old);
+    if (rc == FOUND)
+        return 0;
+    return rc == 0 || rc == PL_ENOTFOUND ? search_items(s) : rc;
+}
+
+/* A backfill that has stopped at duplicates needs writes to go on. A refill without a function has all its counts. */
+static bool may_wait_for_fill(const struct pl_index *index)
+{
+    return !index->has_duplicates &&
+           (!pl_index_is_refilling(index) || index->projection == PL_PROJECT_FUNCTION);
+}
+
+static int check_uncounted(struct pl_unique_check *check, const struct pl_unique_write *write,
+                           struct pl_bytes value, struct pl_reason *why)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_buf scratch = { 0 };
+    struct search s = { .check = check,
+                        .own = &write->op->plan.place,
+                        .prefix = pl_bytes(write->op->plan.place.key.data, PL_KEY_PREFIX_BYTES),
+                        .index = index_of(write->table, value),
+                        .value = value,
+                        .work = { .view = check->after != NULL ? check->after : check->before,
+                                  .partition_count = check->partition_count,
+                                  .table = write->table,
+                                  .script = write->script,
+                                  .arena = &arena,
+                                  .scratch = &scratch } };
+    int rc = search_other_holder(&s);
+
+    pl_arena_deinit(&arena);
+    pl_buf_deinit(&scratch);
+    if (rc == FOUND)
+        return refuse(write, value, why);
+    if (rc == TOO_MANY && may_wait_for_fill(s.index))
+        return pl_reason_set(why, PL_EOVERLOAD,
+                             "the unique index %.*s is being filled, and cannot check a new value for this "
+                             "%.*s yet: retry the write",
+                             NAME(s.index->name), NAME(s.index->keys.partition[0].name));
+    return rc == TOO_MANY ? 0 : rc;
+}
+
+/* A backfill may be waiting for a migration, and checks the values of that one itself. */
+static bool may_lack_counts(const struct pl_unique_write *write, struct pl_bytes value)
+{
+    const struct pl_index *index = index_of(write->table, value);
+
+    return (index->state == PL_INDEX_BACKFILLING || index->is_rebuilding) &&
+           !pl_actor_is_migration(write->op->asked.actor);
+}
+
+int pl_unique_check(struct pl_unique_check *check, const struct pl_unique_write *write, struct pl_reason *why)
+{
+    struct pl_bytes rest = write->change;
     struct pl_effect effect;
-    struct pl_bytes rest = change;
     int rc = 0;
 
     while (rc == 0 && take_count(&rest, &effect)) {
         uint64_t old_count = 0, count = pl_get_le64(effect.value.data);
 
-        if (count == 1)
+        if (count == 1 && !may_lack_counts(write, effect.key))
             continue;
-        rc = pl_unique_get(before, effect.key, &old_count);
-        if (rc == 0 && after != NULL)
-            rc = pl_unique_get(after, effect.key, &count);
-        if (rc == 0 && count > 1 && count > old_count)
-            rc = refuse(table, change, effect.key, op, why);
+        rc = pl_unique_get(check->before, effect.key, &old_count);
+        if (rc == 0 && check->after != NULL)
+            rc = pl_unique_get(check->after, effect.key, &count);
+        if (rc != 0 || count <= old_count)
+            continue;
+        if (count > 1)
+            rc = refuse(write, effect.key, why);
+        else if (may_lack_counts(write, effect.key))
+            rc = check_uncounted(check, write, effect.key, why);
     }
     return rc;
 }

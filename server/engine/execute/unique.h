@@ -6,6 +6,7 @@
 #include "model/operation.h"
 
 struct pl_lock_table;
+struct pl_table_script;
 
 /**
  * A unique index counts its entries for each value. The entries themselves cannot show whether a value is taken, because their keys
@@ -16,7 +17,7 @@ struct pl_lock_table;
  *
  * Counting never refuses, so the order of writes does not matter: a transaction may swap two values, and a restore or a backfill may
  * pass through duplicates. A write or transaction is checked once all its effects are known. A backfill is checked at its end
- * (engine/maintenance/duplicates.h).
+ * (engine/maintenance/duplicates.h). Until then counts are missing, so a new value is also compared with the items of its partition key.
  */
 
 /** The key of the count for the entry at `entry`. PL_ECORRUPT. */
@@ -29,13 +30,27 @@ int pl_unique_get(const struct pl_write_view *view, struct pl_bytes key, uint64_
 int pl_unique_count(const struct pl_write_view *view, const struct pl_index *index,
                     const struct pl_place *entry, bool is_added, struct pl_buf *change);
 
+/** The check of one write, or of all writes of a transaction. */
+struct pl_unique_check {
+    const struct pl_write_view *before; /* the state without them */
+    const struct pl_write_view *after;  /* of a transaction: the state with them. Otherwise NULL */
+    uint32_t partition_count;
+    uint32_t cost; /* private; begin with 0 */
+};
+
+struct pl_unique_write {
+    struct pl_operation *op;
+    const struct pl_table *table;
+    struct pl_table_script *script; /* NULL: the table has no functions */
+    struct pl_bytes change;
+};
+
 /**
- * PL_EREJECTED if the `change` of one write to `table` adds a duplicate. `before` is the state without the write. In a transaction it
- * is the state without all its writes, and `after` the state with them. Otherwise `after` is NULL.
- * The reply of `op`, which is that write, gets the `duplicate`.
+ * PL_EREJECTED if the write adds a duplicate, which the reply of its `op` gets. PL_EOVERLOAD if an index is being filled, and too many
+ * items would have to be compared.
  */
-int pl_unique_check(const struct pl_table *table, struct pl_bytes change, const struct pl_write_view *before,
-                    const struct pl_write_view *after, struct pl_operation *op, struct pl_reason *why);
+int pl_unique_check(struct pl_unique_check *check, const struct pl_unique_write *write,
+                    struct pl_reason *why);
 
 /** True if `change` stores a count. */
 bool pl_unique_is_in(struct pl_bytes change);
