@@ -463,7 +463,7 @@ static int define(lua_State *L)
     else
         pl_program_settle(&handle->program, false);
     if (rc == 0)
-        pl_inheritance_warn(L, 2, NULL, true);
+        pl_inheritance_warn(L, 2, true);
     drop_position(&why);
     return answer(L, rc, &why);
 }

@@ -54,7 +54,7 @@ static int answer_and_warn(lua_State *L, struct pl_call *call, int rc, int defin
     int count = answer(L, call, rc);
 
     if (rc == 0)
-        pl_inheritance_warn(L, definition, NULL, false);
+        pl_inheritance_warn(L, definition, false);
     return count;
 }
 

@@ -14,10 +14,12 @@ include(${PROJECT_SOURCE_DIR}/cmake/project_files.cmake)
 pl_write_project_files(${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
 add_library(pl_cli STATIC
   check.c
+  check_scripts.c
   help_text.c
   key.c
   openapi.c
   project.c
+  scripts_command.c
   upgrade.c
   version.c
   ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)

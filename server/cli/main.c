@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/archive/commands.h"
 #include "cli/check.h"
+#include "cli/check_scripts.h"
 #include "cli/cluster/nodes.h"
 #include "cli/cluster/regions.h"
 #include "cli/cluster/ring.h"
@@ -15,6 +16,7 @@
 #include "cli/local/seed_files.h"
 #include "cli/openapi.h"
 #include "cli/project.h"
+#include "cli/scripts_command.h"
 #include "cli/shell/shell.h"
 #include "cli/top/command.h"
 #include "cli/transfer/commands.h"
@@ -192,12 +194,35 @@ static int cut_journal(const char *data_path)
     return PL_EXIT_OK;
 }
 
+static int check_scripts(int count, char **args)
+{
+    struct pl_reason why = { { 0 } };
+    int rc = pl_scripts_command_run(count, args, pl_check_scripts, &why);
+
+    if (rc == PL_SCRIPTS_COMMAND_USAGE)
+        return usage_error("check", "expected --scripts DIR [--script-settings FILE]");
+    if (rc == 0)
+        return PL_EXIT_OK;
+    fflush(stdout);
+    fprintf(stderr, "perilune check: %s\n", pl_reason_text(&why, rc));
+    return PL_EXIT_FAILURE;
+}
+
+static void print_check_flags(FILE *out)
+{
+    fprintf(out, "  %-36s %s\n", "--cut-journal",
+            "truncate the journal at the first damaged record; all later writes are lost");
+    pl_scripts_command_print_flags(out);
+}
+
 static int check(int count, char **args)
 {
     struct pl_buf report = { 0 };
     struct pl_reason why = { { 0 } };
     int rc;
 
+    if (count > 0 && pl_bytes_has_prefix(pl_str(args[0]), pl_str("--script")))
+        return check_scripts(count, args);
     if (count == 2 && strcmp(args[0], "--cut-journal") == 0)
         return cut_journal(args[1]);
     if (count != 1)
@@ -298,8 +323,8 @@ static const struct command commands[] = {
     { "archive",
       "perilune archive run | list | verify | prune --key-file FILE [flags] s3://BUCKET/PREFIX | FOLDER",
       "copy every change to S3 or a folder, to restore any moment from there", archive },
-    { "check", "perilune check [--cut-journal] DATA",
-      "verify a backup, or a data directory that is not in use", check },
+    { "check", "perilune check [--cut-journal] DATA | --scripts DIR",
+      "verify a backup, a data directory that is not in use, or Lua modules", check },
     { "upgrade", "perilune upgrade [--connect HOST:PORT,... | --data DIR] [--user ID]",
       "finish an upgrade: enable what this release adds, and give up the way back", upgrade },
     { "openapi", "perilune openapi --scripts DIR [--script-settings FILE]",
@@ -360,14 +385,13 @@ static void print_command(const void *subject, FILE *out)
     else if (command->run == pl_key_main)
         pl_key_print_flags(out);
     else if (command->run == pl_openapi_main)
-        pl_openapi_print_flags(out);
+        pl_scripts_command_print_flags(out);
     else if (command->run == new_project)
         fprintf(out, "  %-36s %s\n", "--web", "begin with a live chat that has a web server for Node.js");
     else if (command->run == version)
         fprintf(out, "  %-36s %s\n", "--lua", "print the version of the Lua that runs the modules instead");
     else if (command->run == check)
-        fprintf(out, "  %-36s %s\n", "--cut-journal",
-                "truncate the journal at the first damaged record; all later writes are lost");
+        print_check_flags(out);
     else
         pl_transfer_print_flags(command->name, out);
     if (command->run == restore)

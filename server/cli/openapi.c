@@ -1,13 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/openapi.h"
 
-#include "cli/client/flag.h"
-#include "engine/script/modules/pack.h"
-#include "engine/script/script.h"
-#include "engine/script/settings.h"
+#include "cli/scripts_command.h"
 #include "model/signature.h"
-#include "node/replica/driver.h"
-#include "node/script_folder.h"
 
 #include <stdlib.h>
 
@@ -154,66 +149,17 @@ static int print_document(const struct pl_script *script, struct pl_reason *why)
 
 /* ---- the command ------------------------------------------------------------------------------------ */
 
-enum { SCRIPTS, SETTINGS, FLAG_COUNT };
-
-static const struct pl_flag flags[] = {
-    [SCRIPTS] = { "--scripts", "DIR", "the folder of the Lua modules", 0 },
-    [SETTINGS] = { "--script-settings", "FILE", "the settings that they read while loading", 0 },
-    { 0 },
-};
-
-struct command {
-    const char *paths[FLAG_COUNT]; /* NULL: the flag is absent */
-    int rc;
-    struct pl_reason why;
-};
-
-void pl_openapi_print_flags(FILE *out)
-{
-    pl_flag_print(flags, 0, 36, out);
-}
-
-static void *load_and_print(void *state)
-{
-    struct command *command = state;
-    struct pl_script_limits limits = { .counts_cpu_time = true };
-    struct pl_script *script = NULL;
-    struct pl_buf packed = { 0 };
-    int rc = pl_script_settings_new(&limits.settings);
-
-    if (rc == 0)
-        rc = pl_script_settings_read(limits.settings, command->paths[SETTINGS], &command->why);
-    if (rc == 0)
-        rc = pl_script_folder_pack(command->paths[SCRIPTS], &packed, &command->why);
-    if (rc == 0)
-        rc = pl_pack_load(pl_buf_view(&packed), &limits, pl_clock_system(), NULL, &script, &command->why);
-    if (rc == PL_ECONFIG)
-        pl_script_folder_explain(command->paths[SCRIPTS], &command->why);
-    command->rc = rc != 0 ? rc : print_document(script, &command->why);
-    pl_script_free(script);
-    pl_script_settings_free(limits.settings);
-    pl_buf_deinit(&packed);
-    return NULL;
-}
-
 int pl_openapi_main(int count, char **args)
 {
-    struct pl_flag_reader reader = { .flags = flags, .count = count, .args = args };
-    struct command command = { .rc = PL_ENOMEM };
-    pthread_t thread;
-    int i = 0;
+    struct pl_reason why = { 0 };
+    int rc = pl_scripts_command_run(count, args, print_document, &why);
 
-    for (; i < count && pl_flag_read(&reader, &i, NULL) == 0; i++)
-        command.paths[reader.row] = reader.value;
-    if (i < count || command.paths[SCRIPTS] == NULL) {
+    if (rc == PL_SCRIPTS_COMMAND_USAGE) {
         fputs("perilune openapi: expected --scripts DIR [--script-settings FILE]\n", stderr);
         return EXIT_USAGE;
     }
-    /* The main thread's stack may be too small for Lua. */
-    if (pl_driver_thread(&thread, "openapi", load_and_print, &command) == 0)
-        pthread_join(thread, NULL);
-    if (command.rc == 0)
+    if (rc == 0)
         return 0;
-    fprintf(stderr, "perilune openapi: %s\n", pl_reason_text(&command.why, command.rc));
-    return command.rc == PL_ECONFIG ? EXIT_CONFIG : EXIT_FAILED;
+    fprintf(stderr, "perilune openapi: %s\n", pl_reason_text(&why, rc));
+    return rc == PL_ECONFIG ? EXIT_CONFIG : EXIT_FAILED;
 }

@@ -166,6 +166,7 @@ static void free_host(struct pl_host *host)
     pl_run_lock_deinit(&host->run_lock);
     pl_reload_gate_deinit(&host->reload_gate);
     pl_buf_deinit(&host->defined);
+    pl_buf_deinit(&host->findings.all);
     pl_buf_deinit(&host->defined_procedures);
     pl_buf_deinit(&host->procedure_names);
     pl_buf_deinit(&host->code_hashes);

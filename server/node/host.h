@@ -31,6 +31,7 @@ struct pl_host {
     pthread_mutex_t lock;                    /* of the next five */
     struct pl_replica_report report;         /* in a ring: as of the last few turns */
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */
+    struct pl_findings findings;             /* the same */
     struct pl_buf defined_procedures;        /* the same */
     struct pl_buf procedure_names;           /* the same */
     struct pl_buf code_hashes;               /* the same */

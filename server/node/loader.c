@@ -123,6 +123,20 @@ static bool may_have_stored(const struct pl_node *node)
            (pl_datadir_look(&node->disk, node->options.settings.path, &facts, NULL) == 0 && facts.node != 0);
 }
 
+/* A database without a directory has accepted no code. Its start must fail before it makes one. */
+static int refuse_findings_if_new(struct pl_loader *loader)
+{
+    const struct pl_node *node = loader->host->node;
+    const struct pl_findings *findings = pl_script_findings(loader->scripts.script);
+    struct pl_datadir_facts facts;
+
+    if (pl_findings_count(findings) == 0 || may_have_stored(node) ||
+        pl_datadir_look(&node->disk, node->options.settings.path, &facts, NULL) == 0)
+        return 0;
+    loader->rc = pl_reason_set(&loader->why, PL_ECONFIG, "%s", pl_findings_at(findings, 0)->message.text);
+    return loader->rc;
+}
+
 int pl_loader_open(struct pl_loader *loader, struct pl_host *host, struct pl_reason *why)
 {
     const struct pl_node *node = host->node;
@@ -140,6 +154,8 @@ int pl_loader_open(struct pl_loader *loader, struct pl_host *host, struct pl_rea
         return 0;
     begin_loading(loader, rc);
     rc = end_loading(loader);
+    if (rc == 0)
+        rc = refuse_findings_if_new(loader);
     if (rc == 0)
         return 0;
     if (rc == PL_ENOMEM || path == NULL || !may_have_stored(node))

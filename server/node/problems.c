@@ -143,6 +143,20 @@ static void add_table(cJSON *rows, const struct pl_owned *owned, struct pl_table
     }
 }
 
+static void add_findings(cJSON *rows, struct pl_host *host)
+{
+    pthread_mutex_lock(&host->lock);
+    for (size_t i = 0; i < pl_findings_count(&host->findings); i++) {
+        const char *text = pl_findings_at(&host->findings, i)->message.text;
+        cJSON *row = add_row(rows, "module", pl_str(""), pl_bytes(text, strcspn(text, ":")));
+
+        pl_json_add_text(row, "event", "must be corrected with its next edit");
+        pl_json_add_text(row, "place", text);
+        pl_json_add_text(row, "error", text);
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
 /* If the store cannot be read, its partitions are not listed, and so the reply is incomplete. */
 static void add_group(cJSON *json, struct pl_host *host)
 {
@@ -155,6 +169,8 @@ static void add_group(cJSON *json, struct pl_host *host)
         for (uint32_t i = 0; i < owned.span_count; i++)
             for (uint32_t p = owned.spans[i].first; p <= owned.spans[i].last; p++)
                 pl_json_add_number(pl_json_get(json, "partitions"), NULL, p);
+        if (host->group == PL_META_GROUP)
+            add_findings(pl_json_get(json, "rows"), host);
         pl_json_add_if_true(json, "leads_jobs", host->group == PL_META_GROUP);
     }
     pl_owned_close(&owned);

@@ -2,7 +2,6 @@
 #include "node/reload_report.h"
 
 #include "base/feature.h"
-#include "engine/shard/index_changes.h"
 #include "engine/shard/modules.h"
 #include "model/json/writer.h"
 #include "node/discarded.h"
@@ -48,7 +47,7 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
             continue;
         add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
         pl_json_put_bool(&r->json, "readable", index->state == PL_INDEX_ACTIVE);
-        if (pl_index_is_rule_paused(index))
+        if (index->is_unique && !pl_index_has_all_counts(index))
             pl_json_put_bool(&r->json, "unique_pauses", true);
     }
     for (uint32_t i = 0; i < before->index_count; i++)

@@ -117,6 +117,12 @@ uint64_t pl_node_own_code_hash(struct pl_node *node, uint64_t stored)
     return own;
 }
 
+static int copy_findings(struct pl_scripts *scripts)
+{
+    pl_buf_append_bytes(&scripts->findings.all, pl_buf_view(&pl_script_findings(scripts->script)->all));
+    return pl_buf_status(&scripts->findings.all);
+}
+
 int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_reason *why)
 {
     const struct pl_node *node = host->node;
@@ -142,6 +148,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     if (rc == 0)
         rc = describe_procedures(scripts);
     if (rc == 0)
+        rc = copy_findings(scripts);
+    if (rc == 0)
         rc = list_code_hashes(scripts);
     if (rc == 0)
         rc = pl_tasks_load(host->tasks, scripts->script, &scripts->task_modules, why);
@@ -164,8 +172,11 @@ void pl_scripts_switch(struct pl_scripts *scripts, struct pl_host *host)
     host->procedure_names = scripts->procedure_names;
     pl_buf_deinit(&host->code_hashes);
     host->code_hashes = scripts->code_hashes;
+    pl_buf_deinit(&host->findings.all);
+    host->findings = scripts->findings;
     pthread_mutex_unlock(&host->lock);
     scripts->tables = before;
+    scripts->findings = (struct pl_findings){ 0 };
     scripts->procedures = scripts->procedure_names = scripts->code_hashes = (struct pl_buf){ 0 };
     pl_tasks_switch(host->tasks, &scripts->task_modules);
     pl_procedures_switch(host->procedures, &scripts->procedure_scripts);
@@ -193,6 +204,7 @@ void pl_scripts_deinit(struct pl_scripts *scripts)
     pl_buf_deinit(&scripts->procedures);
     pl_buf_deinit(&scripts->procedure_names);
     pl_buf_deinit(&scripts->code_hashes);
+    pl_buf_deinit(&scripts->findings.all);
     pl_script_settings_free(scripts->settings);
     *scripts = (struct pl_scripts){ 0 };
 }

@@ -16,6 +16,7 @@ struct pl_scripts {
     struct pl_buf procedures;      /* `defined_procedures` of STATS as JSON; empty if there are none */
     struct pl_buf procedure_names; /* in the form of `tables` */
     struct pl_buf code_hashes;     /* a module's full hash u64 ▸ its own hash u64, wherever they differ */
+    struct pl_findings findings;   /* a copy of those of `script` */
     struct pl_script_settings *settings; /* NULL: the node's */
     struct pl_script_log *log;           /* borrowed. NULL: the node's */
 };

@@ -54,7 +54,7 @@ suite("procedures", () => {
 });
 
 const TYPED = `return { procedures = { hold = { result = "S", run = function(_, args) return "held " .. args.kind end, args = {
-  kind = { type = "S", one_of = { "firm", "soft" } }, weeks = { type = "N", integer = true, min = 1 },
+  kind = { type = "S", one_of = { "firm", "soft" } }, weeks = { type = "N", integer = true, min = 1, max = 52 },
   guests = { type = "L", max = 2, of = { type = "M", fields = { Name = "S", Age = "N?" } } },
 } } } }`;
 
@@ -66,7 +66,7 @@ suite("a procedure with nested types", () => {
     await visit(page, "#/procedures/hold");
     await eventually(() => cellsOf(page, "Declared types"), [
       ["guests", "array, length at most 2"], ["guests[]", "object"], ["guests[].Age", "number, optional"], ["guests[].Name", "string"],
-      ["kind", '"firm" or "soft"'], ["weeks", "integer, at least 1"], ["(result)", "string"],
+      ["kind", '"firm" or "soft"'], ["weeks", "integer, at least 1, at most 52"], ["(result)", "string"],
     ]);
     await press(page, "Call");
     await page.getByText("held firm").waitFor();

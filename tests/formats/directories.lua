@@ -1518,4 +1518,22 @@ return {
     end,
     ask = go_on,
   },
+  {
+    name = "accepted", format = 4, scripts = "accepted", -- the hashes of a module that only an older release could load
+    make = function(stage)
+      local program = server.program
+      server.program = assert(os.getenv "PL_PREVIOUS")
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      server.program = program
+      stage:serve(BEGIN_MS + MINUTE_MS)
+      tell(stage, 'PUT Codes {"P":"a"}')
+      stage:stop()
+    end,
+    ask = function(say)
+      say "check"
+      say.at(BEGIN_MS + HOUR_MS)
+      say "RELOAD"
+      say "SCAN Codes"
+    end,
+  },
 }

@@ -232,8 +232,7 @@ static void take_report(void *state, int rc, struct pl_bytes report)
     check->rc = rc != 0 ? rc : pl_buf_status(check->report);
 }
 
-int pl_directory_check(const char *path, void (*inspect)(const struct pl_tables *tables),
-                       struct pl_buf *report, struct pl_reason *why)
+int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason *why)
 {
     struct pl_directory directory = { 0 };
     struct pl_attachment *attachment = NULL;
@@ -244,12 +243,6 @@ int pl_directory_check(const char *path, void (*inspect)(const struct pl_tables 
         rc = pl_node_attach(directory.node, NULL, NULL, &attachment);
     if (rc == 0)
         rc = pl_node_check(attachment, take_report, &check);
-    if (rc == 0 && inspect != NULL) {
-        struct pl_tables *tables = pl_node_tables(directory.node);
-
-        inspect(tables);
-        pl_tables_unref(tables);
-    }
     pl_attachment_close(attachment);
     pl_node_close(directory.node);
     return rc != 0 ? rc : check.rc;

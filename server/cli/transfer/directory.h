@@ -30,13 +30,7 @@ bool pl_directory_may_lack_writes(const struct pl_directory *directory);
 /** NULL is allowed. */
 void pl_directory_close(struct pl_directory *directory);
 
-struct pl_tables;
-
-/**
- * Open a directory, append what CHECK says of it to `report`, and close it. Its connection cannot take that verb.
- * `inspect` is shown its tables, and may be NULL.
- */
-int pl_directory_check(const char *path, void (*inspect)(const struct pl_tables *tables),
-                       struct pl_buf *report, struct pl_reason *why);
+/** Open a directory, append what CHECK says of it to `report`, and close it. Its connection cannot take that verb. */
+int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason *why);
 
 #endif

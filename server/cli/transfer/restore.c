@@ -7,7 +7,6 @@
 #include "engine/catalog/catalog.h"
 #include "engine/script/modules/pack.h"
 #include "engine/shard/heads.h"
-#include "engine/shard/index_changes.h"
 #include "storage/raft/state_transfer.h"
 #include "storage/store/recovery.h"
 
@@ -153,21 +152,6 @@ static int write_modules(struct restore *restore, const char *root)
     return rc == 0 && packed.len > 1 && offset != packed.len ? refuse_modules(restore->why) : rc;
 }
 
-static void warn_of_paused_rules(const struct pl_tables *tables)
-{
-    for (uint32_t t = 0; t < tables->count; t++) {
-        const struct pl_table *table = tables->tables[t];
-
-        for (uint32_t i = 0; i < table->index_count; i++)
-            if (pl_index_is_rule_paused(&table->indexes[i]))
-                pl_progress_note(
-                    "warning: the unique index %.*s/%.*s accepts duplicates until the server has "
-                    "filled it: let clients write only when DESCRIBE shows it as active",
-                    (int)table->name.len, table->name.data, (int)table->indexes[i].name.len,
-                    table->indexes[i].name.data);
-    }
-}
-
 /*
  * The backup is intact by its checksums, so a fault here was in the original too. That is reported, but must not
  * keep anybody from their data.
@@ -175,7 +159,7 @@ static void warn_of_paused_rules(const struct pl_tables *tables)
 static int check_directory(const char *path, struct pl_reason *why)
 {
     struct pl_buf report = { 0 };
-    int rc = pl_directory_check(path, warn_of_paused_rules, &report, why);
+    int rc = pl_directory_check(path, &report, why);
 
     if (rc == 0 && !pl_bytes_has_prefix(pl_buf_view(&report), pl_str("{\"ok\":true")))
         pl_progress_note("warning: the database had faults when it was backed up: %.*s", (int)report.len,

@@ -9,11 +9,23 @@
 enum { LOG_ROWS_MAX = 200 };
 
 /* In the order of the reply. A later release may report others, which come last. */
-enum kind { STORAGE, JOB, TRIGGER, DEAD_LETTERS, MIGRATION, INDEX, GLOBAL_TABLE, SCRIPT, WARNING, OTHER };
+enum kind {
+    STORAGE,
+    JOB,
+    TRIGGER,
+    DEAD_LETTERS,
+    MIGRATION,
+    INDEX,
+    GLOBAL_TABLE,
+    SCRIPT,
+    MODULE,
+    WARNING,
+    OTHER
+};
 
-static const char *const kind_names[OTHER] = { "storage",      "job",       "trigger",
-                                               "dead_letters", "migration", "index",
-                                               "global_table", "script",    "warning" };
+static const char *const kind_names[OTHER] = { "storage",   "job",    "trigger",      "dead_letters",
+                                               "migration", "index",  "global_table", "script",
+                                               "module",    "warning" };
 
 /* A row while it is sorted. The texts belong to `row`, which belongs to the list. */
 struct entry {
@@ -216,7 +228,7 @@ static void add_summary(const struct entry *entry)
         pl_reason_set(&summary, 0, "has stopped");
     else if (entry->kind == INDEX)
         pl_reason_set(&summary, 0,
-                      has_state(row, "paused") ? "may accept duplicates until it is filled"
+                      has_state(row, "paused") ? "may refuse writes until it is filled"
                                                : "has stopped at duplicates");
     else
         pl_reason_set(&summary, 0, "%s", text_of(row, "event"));

@@ -46,6 +46,13 @@ struct pl_bytes pl_catalog_version_key(void)
     return pl_bytes(key, sizeof key);
 }
 
+struct pl_bytes pl_catalog_accepted_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 6 };
+
+    return pl_bytes(key, sizeof key);
+}
+
 static struct pl_bytes upper_features_key(void)
 {
     static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 4 };

@@ -36,21 +36,50 @@ static const struct pl_migration *find_renamed(const struct pl_table *current, c
     return found;
 }
 
-int pl_schema_check_renamed_migrations(const struct pl_table *current, const struct pl_table *table,
-                                       struct pl_reason *why)
+/* `added` is in the list of `table`, and not in that of `current`. */
+static int check_added(const struct pl_table *current, const struct pl_table *table,
+                       const struct pl_migration *added, struct pl_reason *why)
 {
-    for (uint32_t i = 0; i < table->migration_count; i++) {
-        const struct pl_migration *m = &table->migrations[i];
-        const struct pl_migration *old = has_name(current, m->name) ? NULL : find_renamed(current, table, m);
+    const struct pl_migration *old = find_renamed(current, table, added);
 
-        if (old != NULL && old->id == 0)
-            return pl_reason_set(
-                why, PL_EINVALID,
-                "migrations: %.*s has the function of the finished migration %.*s, so it would "
-                "change the items again: restore the old name, or list both to run it again",
-                NAME(m->name), NAME(old->name));
-    }
+    if (old != NULL && old->id == 0)
+        return pl_reason_set(why, PL_EINVALID,
+                             "migrations: %.*s has the function of the finished migration %.*s, so it would "
+                             "change the items again: restore the old name, or list both to run it again",
+                             NAME(added->name), NAME(old->name));
+    if (added + 1 < table->migrations + table->migration_count && has_name(current, added[1].name))
+        return pl_reason_set(why, PL_EINVALID,
+                             "migrations: the new migration %.*s would run after %.*s, which was loaded "
+                             "earlier: list it last",
+                             NAME(added->name), NAME(added[1].name));
+    old = current->migration_count > 0 ? &current->migrations[current->migration_count - 1] : NULL;
+    if (old != NULL && old->id == 0 && !has_name(table, old->name))
+        return pl_reason_set(why, PL_EINVALID,
+                             "migrations: the new migration %.*s takes the place of the finished migration "
+                             "%.*s, and would change all items again: restore the old name, or list { name = "
+                             "\"%.*s\" } before it",
+                             NAME(added->name), NAME(old->name), NAME(old->name));
     return 0;
+}
+
+/* Only a module's `run` gives a migration a hash. */
+int pl_schema_check_migrations(const struct pl_table *current, const struct pl_table *table,
+                               struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && i < table->migration_count; i++) {
+        const struct pl_migration *m = &table->migrations[i], *old = find(current, m->name);
+
+        if (m->code_hash == 0 && (old == NULL || old->id != 0))
+            rc = pl_reason_set(
+                why, PL_EINVALID,
+                "migrations: %.*s needs the function run, because the table has not finished it",
+                NAME(m->name));
+        else if (old == NULL)
+            rc = check_added(current, table, m, why);
+    }
+    return rc;
 }
 
 /* The latest migration of `current`, if `table` is the first not to list it. Otherwise NULL. */
@@ -65,30 +94,12 @@ static const struct pl_migration *find_removed(const struct pl_table *current,
     return has_name(table, last->name) || (previous != NULL && !has_name(previous, last->name)) ? NULL : last;
 }
 
-bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *previous,
-                               const struct pl_table *table, uint32_t i, struct pl_reason *doubt)
+bool pl_schema_migration_was_edited(const struct pl_table *current, const struct pl_migration *listed)
 {
-    const struct pl_migration *m = &table->migrations[i], *old = find(current, m->name);
-    const struct pl_migration *removed = find_removed(current, previous, table);
+    const struct pl_migration *old = find(current, listed->name);
 
-    if (old == NULL && i + 1 < table->migration_count && has_name(current, m[1].name))
-        pl_reason_set(doubt, 0,
-                      "the new migration %.*s runs after %.*s, which was loaded earlier: list it last",
-                      NAME(m->name), NAME(m[1].name));
-    else if (old == NULL && removed != NULL && (i == 0 || has_name(current, m[-1].name)))
-        pl_reason_set(
-            doubt, 0,
-            "the new migration %.*s takes the place of the finished migration %.*s, and changes all "
-            "items again: if you only meant to rename it, restore the table to a time before now",
-            NAME(m->name), NAME(removed->name));
-    else if (old != NULL && old->id == 0 && old->code_hash != 0 && old->code_hash != m->code_hash)
-        pl_reason_set(doubt, 0,
-                      "the migration %.*s was edited, but it is finished and never runs again: "
-                      "add one with another name if the items must change",
-                      NAME(m->name));
-    else
-        return false;
-    return true;
+    return old != NULL && old->id == 0 && old->code_hash != 0 && listed->code_hash != 0 &&
+           old->code_hash != listed->code_hash;
 }
 
 const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *current,

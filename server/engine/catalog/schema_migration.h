@@ -14,20 +14,19 @@ int pl_schema_carry_over_migrations(struct pl_catalog *catalog, const struct pl_
                                     struct pl_table *table, int64_t now_ms, struct pl_buf *change,
                                     struct pl_reason *why);
 
-/** PL_EINVALID if a module's `table` has given a finished migration of `current` another name. */
-int pl_schema_check_renamed_migrations(const struct pl_table *current, const struct pl_table *table,
-                                       struct pl_reason *why);
-
 /**
- * True, with a message, if migration `i` of a module's `table` will not run as its author likely expects. `previous` is the
- * definition in the module that it replaces, or NULL if that is unknown, as after a start.
+ * PL_EINVALID if a module's `table` may have given a finished migration of `current` another name, lists a new one before an older one,
+ * or lacks the function of one that must run.
  */
-bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *previous,
-                               const struct pl_table *table, uint32_t i, struct pl_reason *doubt);
+int pl_schema_check_migrations(const struct pl_table *current, const struct pl_table *table,
+                               struct pl_reason *why);
+
+/** True if a module has `listed` with another function than the one that `current` has finished. */
+bool pl_schema_migration_was_edited(const struct pl_table *current, const struct pl_migration *listed);
 
 /**
  * The table's newest migration, if a module's `table` has stopped listing it and adds none, as after a rollback. Otherwise NULL.
- * `previous` is as for pl_schema_doubt_migration().
+ * `previous` is the definition in the module that it replaces, or NULL if that is unknown, as after a start.
  */
 const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *current,
                                                       const struct pl_table *previous,

@@ -2,7 +2,6 @@
 #include "engine/script/script.h"
 
 #include "base/feature.h"
-#include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/repairs.h"
 #include "engine/script/diagnostics/sentence.h"
@@ -60,6 +59,7 @@ struct pl_script {
     struct pl_script *scout;        /* see pl_script_scout() */
     struct pl_db db;                /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
+    struct pl_findings findings;
     uint32_t
         file_count; /* of top-level files and parts of a program, each of which has an element in `tables` */
     struct pl_table_script tables[];
@@ -94,7 +94,8 @@ static int run_file(struct pl_table_script *table, struct pl_reason *why)
     int rc;
 
     pl_variables_enter(script->variables, table->file);
-    rc = pl_module_run(&table->module, script->sandbox, table->file, load_time_ms(script), why);
+    rc = pl_module_run(&table->module, script->sandbox, table->file, load_time_ms(script),
+                       script->has_loaded ? NULL : &script->findings, why);
     pl_variables_note_load(script->variables, pl_sandbox_work(script->sandbox));
     for (uint32_t i = 0; i < table->module.routines.count; i++)
         table->module.routines.all[i].module_index = (uint32_t)(table - script->tables);
@@ -236,39 +237,6 @@ static int name_module(struct pl_table_script *table, struct pl_reason *why)
     return 0;
 }
 
-/* An attribute may have a name such as "Until:N", so this is no error. */
-static void warn_of_typed_ttl(const struct pl_table_script *table)
-{
-    struct pl_bytes ttl = table->module.table->ttl_attribute;
-    struct pl_reason text;
-
-    if (ttl.len < 3 || ttl.data[ttl.len - 2] != ':' || strchr("SNB", ttl.data[ttl.len - 1]) == NULL)
-        return;
-    pl_reason_set(&text, 0,
-                  "%s:%u: ttl names the attribute \"%.*s\", because it takes no type: write ttl = \"%.*s\"",
-                  table->file->name, (unsigned)pl_table_script_line(table, "ttl"), (int)ttl.len, ttl.data,
-                  (int)ttl.len - 2, ttl.data);
-    pl_diagnostics_log(table->script->log, text.text);
-}
-
-static void warn_of_declared_ttl(const struct pl_table_script *table)
-{
-    const struct pl_table *definition = table->module.table;
-    struct pl_bytes ttl = definition->ttl_attribute;
-    const struct pl_declared_type *declared =
-        ttl.len > 0 ? pl_declared_types_find(definition->attributes, ttl) : NULL;
-    struct pl_reason text;
-
-    if (declared == NULL || declared->type == PL_TYPE_N)
-        return;
-    pl_reason_set(&text, 0,
-                  "%s:%u: ttl names the attribute \"%.*s\", which is declared as %s, so no item will expire: "
-                  "declare it as N, and store seconds since 1970",
-                  table->file->name, (unsigned)pl_table_script_line(table, "ttl"), (int)ttl.len, ttl.data,
-                  pl_type_name(declared->type));
-    pl_diagnostics_log(table->script->log, text.text);
-}
-
 static void add_parts(struct pl_script *script, const struct pl_program_parts *parts)
 {
     for (uint32_t i = 0; i < parts->count; i++)
@@ -338,7 +306,8 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
     if (script != NULL)
         script->outlet.log = log;
     rc = load(script, &script, why);
-    if (rc == 0 && pl_foreign_additions_hash(script, &script->files) != 0) {
+    if (rc == 0 && (pl_foreign_additions_hash(script, &script->files) != 0 ||
+                    pl_buf_status(&script->findings.all) != 0)) {
         pl_script_free(script);
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
     }
@@ -348,11 +317,8 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
         pl_zones_warn(script, &script->files, log);
         pl_repairs_find(&script->files, log);
     }
-    for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
-        if (script->tables[i].module.table != NULL) {
-            warn_of_typed_ttl(&script->tables[i]);
-            warn_of_declared_ttl(&script->tables[i]);
-        }
+    for (size_t i = 0; rc == 0 && i < pl_findings_count(&script->findings); i++)
+        pl_script_redact(script, &pl_findings_at(&script->findings, i)->message);
     return rc;
 }
 
@@ -367,7 +333,18 @@ void pl_script_free(struct pl_script *script)
         if (script->tables[i].definition == NULL)
             pl_module_deinit(&script->tables[i].module);
     pl_lua_files_deinit(&script->files);
+    pl_buf_deinit(&script->findings.all);
     free(script);
+}
+
+const struct pl_findings *pl_script_findings(const struct pl_script *script)
+{
+    return &script->findings;
+}
+
+const struct pl_lua_files *pl_script_files(const struct pl_script *script)
+{
+    return &script->files;
 }
 
 uint32_t pl_script_table_count(const struct pl_script *script)

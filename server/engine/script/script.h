@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/feature_set.h"
+#include "engine/script/diagnostics/findings.h"
 #include "engine/script/diagnostics/log.h"
 #include "engine/script/functions.h"
 #include "engine/script/modules/files.h"
@@ -36,6 +37,11 @@ int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock,
                    struct pl_reason *why);
 
 void pl_script_free(struct pl_script *script);
+
+/** What the checks at load have found. A clone has none. */
+const struct pl_findings *pl_script_findings(const struct pl_script *script);
+
+const struct pl_lua_files *pl_script_files(const struct pl_script *script);
 
 /** How many tables the files define: at most one each. */
 uint32_t pl_script_table_count(const struct pl_script *script);

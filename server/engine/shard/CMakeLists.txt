@@ -1,4 +1,5 @@
 add_library(pl_engine_shard STATIC
+  accepted_code.c
   applier.c
   archive.c
   archive_log.c
@@ -26,7 +27,6 @@ add_library(pl_engine_shard STATIC
   heads.c
   health.c
   history_gaps.c
-  index_changes.c
   leadership.c
   load.c
   maintain.c

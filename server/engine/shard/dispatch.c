@@ -18,7 +18,6 @@
 #include "engine/shard/direct.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
-#include "engine/shard/index_changes.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
@@ -161,8 +160,6 @@ static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct 
     if (rc == 0 && shard->options.has_regions)
         rc = pl_schema_await_regions(next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
                                      change);
-    if (rc == 0)
-        pl_shard_log_paused_rules(shard, shard->options.logger, next->tables);
     return rc;
 }
 

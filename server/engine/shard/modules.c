@@ -11,12 +11,12 @@
 #include "engine/script/diagnostics/repairs.h"
 #include "engine/script/modules/pack.h"
 #include "engine/script/modules/zones.h"
+#include "engine/shard/accepted_code.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/code_hash.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
-#include "engine/shard/index_changes.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
@@ -119,7 +119,7 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
                               &problem);
     if (rc != 0)
         return locate(module, changed_key(&current->keys, &definition->keys), rc, &problem, why);
-    rc = pl_schema_check_renamed_migrations(current, definition, &problem);
+    rc = pl_schema_check_migrations(current, definition, &problem);
     return rc == 0 ? 0 : locate(module, "migrations", rc, &problem, why);
 }
 
@@ -160,11 +160,72 @@ static int check_jobs(struct pl_shard *shard, const struct pl_script *script, co
     return pl_zones_check_jobs(script, why);
 }
 
+static bool keeps_index(const struct pl_table *table, const struct pl_index *old)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].id == old->id)
+            return table->indexes[i].is_unique || !old->is_unique;
+    return false;
+}
+
+/* A table's first module never had these, so their absence is no sign that its author wants them gone. */
+static int check_takeover(struct pl_shard *shard, const struct pl_table_script *module,
+                          const struct pl_table *table, struct pl_reason *why)
+{
+    const struct pl_table *old = pl_tables_find(pl_shard_catalog(shard)->tables, table->name);
+    struct pl_buf lost = { 0 };
+    struct pl_reason problem;
+    int rc;
+
+    if (old == NULL || pl_table_is_defined_by_module(old) || !pl_table_is_defined_by_module(table))
+        return 0;
+    if (old->stream_id != 0 && old->stream != table->stream)
+        pl_buf_append_bytes(&lost, pl_str(", stream"));
+    if (old->expiry_id != 0 && old->expiry_id != table->expiry_id)
+        pl_buf_append_bytes(&lost, pl_str(", ttl"));
+    if (old->deletion_protection && !table->deletion_protection)
+        pl_buf_append_bytes(&lost, pl_str(", deletion_protection"));
+    if (old->throughput.provisioned && !table->throughput.provisioned)
+        pl_buf_append_bytes(&lost, pl_str(", throughput"));
+    for (uint32_t i = 0; i < old->attributes.count; i++) {
+        struct pl_bytes name = old->attributes.all[i].name;
+
+        if (pl_declared_types_find(table->attributes, name) == NULL)
+            pl_buf_append_format(&lost, ", attributes.%.*s", (int)name.len, name.data);
+    }
+    for (uint32_t i = 0; i < old->index_count; i++)
+        if (!keeps_index(table, &old->indexes[i]))
+            pl_buf_append_format(&lost, ", index %.*s", (int)old->indexes[i].name.len,
+                                 old->indexes[i].name.data);
+    rc = pl_buf_status(&lost);
+    if (rc == 0 && lost.len > 0) {
+        pl_reason_set(
+            &problem, 0,
+            "the first module of the table %.*s lacks or changes its%.*s: repeat that in the module, "
+            "use attach = true, or change it with ALTER first",
+            (int)table->name.len, table->name.data, (int)lost.len - 1, lost.data + 1);
+        rc = locate(module, "table", PL_EINVALID, &problem, why);
+    }
+    pl_buf_deinit(&lost);
+    return rc;
+}
+
+/* 0.6.0 does not load a module that lists a migration without its function. */
+static pl_feature_set features_of_finished_migrations(const struct pl_table *definition)
+{
+    for (uint32_t i = 0; i < definition->migration_count; i++)
+        if (definition->migrations[i].code_hash == 0)
+            return PL_FEATURE_RELEASE_7;
+    return 0;
+}
+
 static int define_tables(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
                          struct pl_catalog *next, struct pl_buf *change, struct pl_reason *why)
 {
-    int rc = check_jobs(shard, script, logger, why);
+    int rc = pl_shard_check_code(shard, script, why);
 
+    if (rc == 0)
+        rc = check_jobs(shard, script, logger, why);
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
         const struct pl_table_script *module = pl_script_table(script, pl_script_definition(script, i)->name);
         const struct pl_table *definition = pl_table_script_definition(module);
@@ -175,6 +236,9 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
         if (rc == 0 && !is_being_restored(next, definition->name))
             rc = pl_code_hash_follow_edit(shard, module, next, change);
+        if (rc == 0 && !definition->is_attached)
+            rc = check_takeover(shard, module, pl_tables_find(next->tables, definition->name), why);
+        next->features |= features_of_finished_migrations(definition);
     }
     if (rc == 0 && pl_shard_check_space(shard) == 0)
         rc = pl_upgrade_renew_terms(script, logger, pl_shard_catalog(shard)->next_id, next, change);
@@ -224,8 +288,14 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
     if (table == NULL || table->is_attached)
         return;
     for (uint32_t i = 0; i < table->migration_count; i++) {
-        if (!pl_schema_doubt_migration(current, previous, table, i, &doubt))
+        struct pl_bytes edited = table->migrations[i].name;
+
+        if (!pl_schema_migration_was_edited(current, &table->migrations[i]))
             continue;
+        pl_reason_set(&doubt, 0,
+                      "the migration %.*s was edited, but it is finished and never runs again: "
+                      "add one with another name if the items must change",
+                      (int)edited.len, edited.data);
         locate(module, "migrations", 0, &doubt, &text);
         pl_log(logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);
     }
@@ -235,39 +305,6 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
                "table %.*s, migration %.*s: if this is a rollback, the code gets items of the new shape, and "
                "what it writes will not be migrated",
                (int)name.len, name.data, (int)lost->name.len, lost->name.data);
-}
-
-/* A table's first module never had these, so their absence is no sign that its author wants them gone. */
-static void log_takeover(struct pl_shard *shard, const struct pl_logger *logger, const struct pl_table *table)
-{
-    const struct pl_table *old = pl_tables_find(pl_shard_catalog(shard)->tables, table->name);
-    struct pl_buf lost = { 0 };
-
-    if (old == NULL || pl_table_is_defined_by_module(old) || !pl_table_is_defined_by_module(table))
-        return;
-    if (old->stream_id != 0 && old->stream != table->stream)
-        pl_buf_append_bytes(&lost, pl_str(", stream"));
-    if (old->expiry_id != 0 && old->expiry_id != table->expiry_id)
-        pl_buf_append_bytes(&lost, pl_str(", ttl"));
-    if (old->deletion_protection && !table->deletion_protection)
-        pl_buf_append_bytes(&lost, pl_str(", deletion_protection"));
-    if (old->throughput.provisioned && !table->throughput.provisioned)
-        pl_buf_append_bytes(&lost, pl_str(", throughput"));
-    if (old->attributes.count > table->attributes.count)
-        pl_buf_append_bytes(&lost, pl_str(", attributes"));
-    for (uint32_t i = 0; i < old->index_count; i++) {
-        const struct pl_index *index = &old->indexes[i], *kept = pl_table_index(table, index->name);
-
-        if (kept == NULL || kept->id != index->id)
-            pl_buf_append_format(&lost, ", index %.*s", (int)index->name.len, index->name.data);
-    }
-    if (lost.len > 0)
-        pl_log(logger, PL_LOG_WARN, "a table's first module discards settings",
-               "table %.*s: %.*s lacks or changes its%.*s. A module with attach = true leaves the definition "
-               "alone",
-               (int)table->name.len, table->name.data, (int)table->module.len, table->module.data,
-               (int)lost.len - 1, lost.data + 1);
-    pl_buf_deinit(&lost);
 }
 
 static void log_waiting(const struct pl_logger *logger, const struct pl_table *definition,
@@ -286,9 +323,7 @@ static void log_doubts(struct pl_shard *shard, struct pl_script *script, const s
 {
     for (uint32_t i = 0; i < pl_script_table_count(script); i++)
         log_waiting(logger, pl_script_definition(script, i), next);
-    pl_shard_log_paused_rules(shard, logger, next);
     for (uint32_t i = 0; i < next->count; i++) {
-        log_takeover(shard, logger, next->tables[i]);
         log_kept_indexes(shard, script, logger, next->tables[i]);
         log_doubtful_migrations(shard, script, logger, next->tables[i]->name);
     }
@@ -319,6 +354,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     if (rc != 0)
         return rc;
     rc = define_tables(shard, script, shard->options.logger, &next, &change, why);
+    if (rc == 0)
+        rc = pl_shard_accept_code(shard, script, &change);
     if (rc == 0 && shard->options.has_regions)
         rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
                                      &change);
@@ -340,6 +377,8 @@ static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
     *shard->modules = (struct pl_modules){ .script = script, .hash = hash, .next_id = catalog->next_id };
     if (script != NULL && (!shard->member || pl_shard_has_modules(shard))) {
         pl_code_hash_log_outdated(script, catalog, shard->options.logger);
+        if (shard->is_meta)
+            pl_shard_log_findings(script, shard->options.logger);
         pl_repairs_log_indexes(script, catalog->tables, first_new_id, shard->options.logger);
     }
 }
@@ -423,6 +462,7 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
     if (rc == 0) {
         log_doubts(shard, script, logger, next.tables);
         pl_code_hash_log_outdated(script, &next, logger);
+        pl_shard_log_findings(script, logger);
         pl_repairs_log_indexes(script, next.tables, pl_shard_catalog(shard)->next_id, logger);
         *tables = pl_tables_ref(next.tables);
         *features = next.features & ~pl_shard_catalog(shard)->features;

@@ -10,7 +10,6 @@
 #include "engine/shard/cross_group.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
-#include "engine/shard/index_changes.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/parked_calls.h"
@@ -217,10 +216,7 @@ static int open_parts(struct pl_shard *shard, struct pl_reason *why)
     pl_shard_set_applied(shard, shard->stored.index);
     pl_shard_start_checkpoints(shard);
     pl_shard_start_pipeline(shard);
-    rc = shard->member ? join_group(shard, why) : 0;
-    if (rc == 0)
-        pl_shard_log_unfilled_rules(shard);
-    return rc;
+    return shard->member ? join_group(shard, why) : 0;
 }
 
 int pl_shard_open(const struct pl_shard_options *options, struct pl_shard **out, struct pl_reason *why)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/upgrade.h"
 
+#include "engine/shard/accepted_code.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/features.h"
@@ -17,6 +18,14 @@ static pl_feature_set missing_features(const struct pl_shard *shard)
     return pl_upgrade_missing_features(pl_shard_catalog(shard), pl_datadir_features(shard->options.dir));
 }
 
+static bool is_new_database(const struct pl_shard *shard)
+{
+    const struct pl_catalog *catalog = pl_shard_catalog(shard);
+
+    return catalog->features == 0 && catalog->next_id == 1 &&
+           (missing_features(shard) & PL_FEATURE_NEWEST) != 0;
+}
+
 /* The rules come with the features, so that no node sees one without the other. */
 static int enable_missing_features(struct pl_shard *shard, struct pl_reason *why)
 {
@@ -29,6 +38,8 @@ static int enable_missing_features(struct pl_shard *shard, struct pl_reason *why
     next.features |= missing_features(shard);
     rc = pl_upgrade_add_inherited_rules(pl_shard_script(shard), pl_clock_wall_ms(&shard->options.clock),
                                         &next, &change, why);
+    if (rc == 0 && is_new_database(shard)) /* so that its first modules are checked, however late they come */
+        rc = pl_shard_accept_code(shard, pl_shard_script(shard), &change);
     return pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_SHRINK, why);
 }
 

@@ -13,7 +13,7 @@ import { BINARY, startNode } from "../lib/server.js";
 const scripts = folderWith({ "rooms.lua": `return { procedures = {
   plain = function() end,
   hold = {
-    args = { kind = { type = "S", one_of = { "hold", "firm" } }, weeks = { type = "N?", integer = true, min = 1 }, tags = "SS?", photo = "B?",
+    args = { kind = { type = "S", one_of = { "hold", "firm" } }, weeks = { type = "N?", integer = true, min = 1, max = 52 }, tags = "SS?", photo = "B?",
       guests = { type = "L?", of = { type = "M", fields = { Name = "S" } } }, votes = { type = "M?", of = "BOOL" } },
     result = { type = "L", of = { type = "M", fields = { Id = "S" } } },
     run = function() return {} end },

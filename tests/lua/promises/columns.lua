@@ -391,11 +391,6 @@ add { name = "restoring a backup of a stopped server #long", uses = "backup rest
 -- Each table but the throttled ones loses an item that no probe needs, so its indexes are filled again.
 add { name = "restoring a salvage #long", uses = "backup restore", HELD_BACK, NEW_IDS,
   { "recovery_days: an earlier", reported = "TABLE: cannot be restored to a time before this backup" },
-  { "%.unique$", reported = function(db, name, index)
-    cluster.says(db:reports(), ("warning: the unique index %s/%s accepts duplicates until"):format(name, index))
-    cluster.says(db:reports(), ("the rule of a unique index pauses: table %s, index %s:"):format(name, index))
-    db.here:refuses("unique index", 'PUT %s {"Org":"firm1","Id":"twin","Mail":"ada@example.org"}', name)
-  end },
   NEW_INDEX,
   run = function(db)
     for _, subject in ipairs(db.subjects) do

@@ -90,6 +90,12 @@ describe("libraries from LuaRocks #long #direct", function()
   teardown(function() server.remove(folder) end)
   after_each(scratch.clean)
 
+  it("have no mistake for perilune check --scripts", function()
+    local said, code = server.run("check", "--scripts", scripts)
+    assert.are.equal(0, code, said)
+    assert.is_nil(said:find "lua_modules")
+  end)
+
   -- The first interruption loads the files again, and later ones restore or undo.
   local function check(db)
     for id = 1, 6 do

@@ -282,17 +282,28 @@ describe("a definition", function()
 
   local OWN = "table = 'Rules', partition_key = 'P:N', stream = 'new_image'"
 
+  local function mistakes_of(text)
+    return (server.run("check", "--scripts", scratch.scripts { ["main.lua"] = HELPERS .. text }))
+  end
+
   for field, definition in pairs {
     ttl = "inherit({ ttl = 'Until' }, { OWN })",
-    edition = "inherit(function(_, name) return name == 'edition' and 2027 or nil end, { OWN })",
     triggers = "inherit({ triggers = { t = { run = print } } }, { OWN })",
     before_write = "inherit({ before_write = refuse }, { procedures = {} })",
     conditions = "inherit({ conditions = { no = 1 } }, { OWN })",
-    ["conditions.no"] = "{ OWN, conditions = inherit { no = refuse } }",
-    ["procedures.p"] = "{ procedures = inherit(inherit { p = refuse }) }",
     ["triggers.t.filter"] = "{ OWN, triggers = { t = inherit({ filter = refuse }, { run = print }) } }",
     ["indexes.ByA.unique"] = "{ OWN, indexes = { ByA = inherit({ unique = true }, { partition_key = 'A:S' }) } }",
     ["migrations[1].raw"] = "{ OWN, migrations = { inherit({ raw = true }, { name = 'm', run = function(_) end }) } }",
+  } do
+    it("is refused for its inherited " .. field, function()
+      says(("main.lua:1: %s is inherited"):format(field), mistakes_of("return " .. definition:gsub("OWN", OWN)))
+    end)
+  end
+
+  for field, definition in pairs {
+    edition = "inherit(function(_, name) return name == 'edition' and 2027 or nil end, { OWN })",
+    ["conditions.no"] = "{ OWN, conditions = inherit { no = refuse } }",
+    ["procedures.p"] = "{ procedures = inherit(inherit { p = refuse }) }",
   } do
     it("loads without its inherited " .. field .. ", and warns", function()
       says(("main.lua:1: inherited fields are ignored, so assign these in their own table: %s\n"):format(field),
@@ -303,7 +314,7 @@ describe("a definition", function()
   it("warns of hidden contents, and a program's own tables warn too", function()
     says("main.lua:1: indexes: " .. HIDDEN,
       warnings_of(("return { %s, indexes = read_only { ByA = { partition_key = 'A:S' } } }"):format(OWN)))
-    for _, call in ipairs { "db:define(inherit(TTL, { OWN }))", "db:create_table(inherit(TTL, { OWN }))",
+    for _, call in ipairs { "db:create_table(inherit(TTL, { OWN }))",
       "db:create_table { OWN } and db:alter_table('Rules', inherit(TTL, { recovery_days = 1 }))" } do
       says(":1: inherited fields are ignored, so assign these in their own table: ttl",
         warnings_of("return { procedures = {} }",
@@ -328,7 +339,7 @@ describe("a definition", function()
     says("ran longer than", why)
   end)
 
-  it("warns of every field that the readers of its parts know", function()
+  it("reports every field that the readers of its parts know", function()
     for _, part in ipairs {
       "indexes = { ByA = inherit(ALL, { %s partition_key = 'A:S' }) }",
       "indexes = { ByA = inherit(ALL, { %s vector = 'V', dimensions = 2, distance = 'cosine' }) }",
@@ -344,9 +355,11 @@ describe("a definition", function()
       local _, why = perilune.open { memory = true, log = "off",
         scripts = scratch.scripts { ["main.lua"] = HELPERS .. text:format "unknown = 1," } }
       local known = assert(why:match "known here are( .*)", why) .. ","
-      local output = warnings_of(("local KNOWN = %q "):format(known) .. text:format ""):gsub("\n", ",")
+      local output = mistakes_of(("local KNOWN = %q "):format(known) .. text:format "")
       for name in known:gmatch "[%a_]+" do
-        if not part:match "%%s(.-)}%)":find(name .. " =") then says("." .. name .. ",", output) end
+        if not part:match "%%s(.-)}%)":find(name .. " =") and name ~= "atomic" then
+          says("." .. name .. " is inherited", output)
+        end
       end
     end
   end)

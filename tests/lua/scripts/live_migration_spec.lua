@@ -183,7 +183,7 @@ for _, kind in ipairs(deployments.KINDS) do
       at:await_migration("Tried", "double", "finished")
       assert.matches("migration double: if this is a rollback", check())
       assert.matches("double was edited", check((DOUBLE:format(""):gsub("%* 2", "* 3"))))
-      for _ = 1, 2 do assert.matches("likely mistake", check(DOUBLE:format "", 'ttl = "A", ttl = "B"')) end
+      for _ = 1, 2 do assert.matches("likely mistake", check(DOUBLE:format "", 'ttl = Until')) end
       assert.are.equal("{}", check(DOUBLE:format "", " "))
     end)
 

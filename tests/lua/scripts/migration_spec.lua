@@ -124,16 +124,12 @@ describe("a migration #direct", function()
     assert.are.same({ 2, 0 }, { get(1), warnings() })
     assert.matches("^OK", reload 'times("double", 3)')
     await_log "things.lua:13: the migration double was edited, but it is finished"
-    assert.matches("^OK", reload('times("twice", 2), ' .. DOUBLE))
-    await_log "things.lua:13: the new migration twice runs after double"
-    db:wait_for("DESCRIBE Things", '"twice":{"state":"finished"')
-    assert.matches("^OK", reload 'times("triple", 3)')
-    db:wait_for("DESCRIBE Things", '"triple":{"state":"finished"')
-    await_log "things.lua:13: the new migration triple takes the place of the finished migration twice"
-    assert.matches("^OK", reload "")
-    assert.matches("^OK", reload "plus")
+    assert.matches("things.lua:13: migrations: the new migration twice would run after double",
+      reload('times("twice", 2), ' .. DOUBLE), 1, true)
+    assert.matches("triple takes the place of the finished migration double", reload 'times("triple", 3)')
+    assert.matches("^OK", reload '{ name = "double" }, plus')
     db:wait_for("DESCRIBE Things", '"plus":{"state":"finished"')
-    assert.are.same({ 13, 3 }, { get(1), warnings() })
+    assert.are.same({ 3, 1 }, { get(1), warnings() })
   end)
 
   it("is finished in a new table", function()

@@ -203,7 +203,7 @@ describe("the log", function()
   it("names likely mistakes, a traceback and the record that fails", function()
     local folder = scratch.scripts { ["a.lua"] = [[
       local function total(r) return r.new.Price * 2 end
-      return { table = "Things", partition_key = "P:S", stream = "new_image", ttl = "Until:N", triggers = {
+      return { table = "Things", partition_key = "P:S", stream = "new_image", triggers = {
         old = { run = function(records) return records[#records].old or true end },
         field = { run = function(records) return records[1].Price or true end },
         list = { run = function(record) return record.new or true end },
@@ -221,7 +221,6 @@ describe("the log", function()
     running:shell("-c", 'PUT Things {"P":"first"}')
     running:shell("-c", 'PUT Things {"P":"first","V":2}')
     for _, part in ipairs {
-      'a.lua:2: ttl names the attribute "Until:N"',
       "a.lua:3: the record's field old is nil",
       "a.lua:4: a record has no field Price",
       "a.lua:5: the list of records has no field new",

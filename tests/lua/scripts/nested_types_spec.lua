@@ -14,7 +14,7 @@ local PEOPLE = '{ type = "L", of = { type = "M", fields = { Id = "S", Tags = "L?
 
 -- A type, a value that fits it, one that does not, the path of the fault, and the rule.
 local CASES = {
-  { '{ type = "N", integer = true }', "100", "1.5", "", "be an integer, but it is 1.5" },
+  { '{ type = "N", integer = true, min = 0, max = 100 }', "100", "1.5", "", "be an integer, but it is 1.5" },
   { '{ type = "N?", min = 0.1 }', "0.1", "-1", "", "be at least 0.1, but it is -1" },
   { '{ type = "N", max = 1 }', "1", "1.00000000000000000001", "", "be at most 1, but it is 1.00000000000000000001" },
   { '{ type = "S", max = 2 }', '"éé"', '"abc"', "", "have a length of at most 2, but it is 3" },

@@ -32,17 +32,16 @@ for _, kind in ipairs { "embedded", "ring" } do
       end)
     end
 
-    it("warns that a unique index pauses while it is rebuilt for perilune.terms", function()
+    it("says that a unique index is rebuilt for perilune.terms", function()
       local function slugs(value)
         return module("Slugs", 'indexes = { BySlug = { unique = true, sort_key = "Slug:S", version = 1, ',
           "project = function(i) return { Slug = ", value, " } end } }")
       end
       at:reload(slugs "i.Title")
       scratch.write_scripts(at.scripts, slugs "perilune.terms(i.Title)[1]")
-      local events = {}
-      for _, warning in ipairs(assert(db:check_reload()).warnings or {}) do events[warning.event] = true end
+      local changes = assert(db:check_reload()).changes
       scratch.write_scripts(at.scripts, slugs "i.Title")
-      assert.is_true(events["the rule of a unique index pauses"])
+      assert.matches('"action":"rebuild"', perilune.json.encode(changes))
     end)
 
     it("has RELOAD CHECK find duplicates, and say when the rule of a unique index pauses", function()
@@ -51,7 +50,7 @@ for _, kind in ipairs { "embedded", "ring" } do
         scratch.write_scripts(at.scripts, unique(fields))
         local report = assert(db:check_reload())
         for _, change in ipairs(report.changes) do
-          if change.kind == "index" then return change, report.samples[1].indexes.ByMail, report.warnings end
+          if change.kind == "index" then return change, report.samples[1].indexes.ByMail end
         end
       end
       at:reload(unique 'sort_key = "Mail:S"')
@@ -68,19 +67,12 @@ for _, kind in ipairs { "embedded", "ring" } do
           " project = function(i) return { Mail = ", mail, " } end } }"))
         assert.are.equal(pauses, assert(db:check_reload()).samples[1].indexes.Renamed.unique_pauses or false)
       end
-      local keyed, _, warnings = check 'sort_key = "Team:S"'
+      local keyed = check 'sort_key = "Team:S"'
       assert.is_true(keyed.unique_pauses)
-      assert.are.equal("the rule of a unique index pauses", warnings[1].event)
-      for key, pauses in pairs { Mail = false, Team = true } do
-        local renamed = ('indexes = { Renamed = { unique = true, sort_key = "%s:S" } }'):format(key)
-        scratch.write_scripts(at.scripts, module("Staff", renamed))
-        local warning = (assert(db:check_reload()).warnings or {})[1] or {}
-        assert.are.equal(pauses, warning.event == "the rule of a unique index pauses")
-      end
       scratch.write_scripts(at.scripts, unique 'sort_key = "Mail:S"')
     end)
 
-    it("says that a new unique index accepts duplicates until it is filled", function()
+    it("says that a new unique index may refuse values until it is filled", function()
       at:reload(module("Guests", ""))
       at:fill("Guests", 2, function(i) return { P = "p", K = i, Mail = "m" .. i } end)
       local unique = module("Guests", 'indexes = { ByMail = { unique = true, sort_key = "Mail:S" } }')
@@ -90,7 +82,6 @@ for _, kind in ipairs { "embedded", "ring" } do
         if change.unique_pauses then pauses[#pauses + 1] = change.table .. "/" .. change.name end
       end
       assert.are.same({ "Guests/ByMail" }, pauses)
-      assert.are.equal("the rule of a unique index pauses", report.warnings[1].event)
       at:reload(unique)
     end)
 
@@ -135,7 +126,8 @@ for _, kind in ipairs { "embedded", "ring" } do
       end)
 
       it("report misspelt names", function()
-        local sample = check((INDEXES:gsub("Tag:S", "tag:S"):gsub('"V"', '"V:L"'):gsub("M =", "m =")))
+        local sample = check((INDEXES:gsub("Tag:S", "tag:S"):gsub('"V"', '"V:L"'):gsub("M =", "m =")),
+          'attributes = { Tag = "S?" }')
         for name, cause in pairs { ByTag = "item has Tag", Near = "item has V", Made = "entry has m" } do
           finds(sample, sample.indexes[name].left_out, cause)
           assert.is_nil(sample.indexes[name].refuse_updates)

@@ -211,15 +211,6 @@ describe("the rules", function()
   for source, expected in pairs {
     ["return { edition = 2026, procedures = {} }"] = "edition: expected the number 2027",
     ["return { edition = '2027', procedures = {} }"] = "edition: expected the number 2027",
-    [module "edition = 2027, procedures = { p = function(db) for _, item in db:scan 'Things' do end end }"] =
-      "gives only items",
-    [module "edition = 2027, ttl = 'A', ttl = 'B'"] = "given twice",
-    ["local function before_write() end " .. module "edition = 2027"] = "before_write is not in the table",
-    ["local before_write = function() end " .. module "edition = 2027"] = "before_write is not in the table",
-    [module "edition = 2027, ttl = '30d'"] = "takes no duration",
-    [module "edition = 2027, ttl = 'Until:N'"] = "leave out the type",
-    [module "edition = 2027, ttl = 'Until', attributes = { Until = 'S' }"] = "no item would expire",
-    [module "edition = 2027, ttl = 'Id'"] = "no item would expire",
   } do
     it("refuses to load " .. source, function()
       local _, why = perilune.open { memory = true, log = "off", scripts = scratch.scripts { ["a.lua"] = source } }

@@ -47,7 +47,8 @@ local function program(db, args)
   return sum, args.counts_steps and steps or nil
 end
 return { procedures = { p$ID = program, other$ID = function() return $OTHER end, typed$ID = {
-  args = { epoch = { type = "N", integer = true }, ending = { type = "S", one_of = { "right", "wrong", "refusal" } },
+  args = { epoch = { type = "N", integer = true, min = 0, max = 1 << 50 },
+    ending = { type = "S", one_of = { "right", "wrong", "refusal" } },
     on_worker = "BOOL?", warm = "BOOL?", at = "N?", counts_steps = "BOOL?" },
   result = { type = "L", of = { type = "N", min = 0 } },
   run = function(db, args)

@@ -18,12 +18,11 @@ static const char error_key;  /* in the registry: the last error that a rule has
 
 /* ---- the field -------------------------------------------------------------------------------------- */
 
-int pl_edition_take(cJSON *definition, bool *has_edition, struct pl_reason *why)
+int pl_edition_take(cJSON *definition, struct pl_reason *why)
 {
     const cJSON *edition = pl_json_get(definition, "edition"),
                 *triggers = pl_json_get(definition, "triggers");
 
-    *has_edition = edition != NULL;
     if (edition == NULL)
         return 0;
     if (!cJSON_IsNumber(edition) || edition->valuedouble != EDITION)

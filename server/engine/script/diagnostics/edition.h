@@ -34,7 +34,7 @@ struct pl_rules {
  * Remove the field `edition` from a definition. It selects nothing, but its triggers keep the stored flag `atomic`, so that an
  * upgrade changes no definition. PL_EINVALID with a message that begins with the field's name, or PL_ENOMEM.
  */
-int pl_edition_take(struct cJSON *definition, bool *has_edition, struct pl_reason *why);
+int pl_edition_take(struct cJSON *definition, struct pl_reason *why);
 
 /** NULL in the own code of an embedding program. */
 struct pl_rules *pl_edition_rules(lua_State *L);

@@ -57,15 +57,22 @@ static bool is_one_slip_apart(struct pl_bytes longer, struct pl_bytes shorter)
     return added == 0 && end - at == 2 && a[at] == b[at + 1] && a[at + 1] == b[at];
 }
 
+bool pl_spelling_is_alike(struct pl_bytes first, struct pl_bytes second)
+{
+    char a[NAME_BYTES_MAX], b[NAME_BYTES_MAX];
+    struct pl_bytes x = pl_bytes(a, fold(first, a)), y = pl_bytes(b, fold(second, b));
+
+    return x.len > 0 && y.len > 0 && x.len <= y.len + 1 && y.len <= x.len + 1 &&
+           (x.len > y.len ? is_one_slip_apart(x, y) : is_one_slip_apart(y, x));
+}
+
 /* The absent name is at index 2. True if they are alike. */
 static bool warn_if_alike(lua_State *L, struct pl_bytes present)
 {
-    char a[NAME_BYTES_MAX], b[NAME_BYTES_MAX], rest[NAME_BYTES_MAX + 64];
     struct pl_bytes absent = pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2));
-    struct pl_bytes x = pl_bytes(a, fold(absent, a)), y = pl_bytes(b, fold(present, b));
+    char rest[NAME_BYTES_MAX + 64];
 
-    if (x.len == 0 || y.len == 0 || x.len > y.len + 1 || y.len > x.len + 1 ||
-        !(x.len > y.len ? is_one_slip_apart(x, y) : is_one_slip_apart(y, x)))
+    if (!pl_spelling_is_alike(absent, present))
         return false;
     if (pl_edition_is_in_rock(L))
         return true;

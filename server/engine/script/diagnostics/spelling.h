@@ -8,6 +8,9 @@
 
 struct pl_value_type;
 
+/** True if two names are equal, or differ only by case, underscores and one slip of the finger. */
+bool pl_spelling_is_alike(struct pl_bytes first, struct pl_bytes second);
+
 /**
  * Reading an absent field is how a script tests for an optional one. It is a likely mistake only if a field with almost the same
  * name is present, and that causes a warning. These functions may raise.

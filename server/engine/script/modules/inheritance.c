@@ -2,6 +2,7 @@
 #include "engine/script/modules/inheritance.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/spelling.h"
 #include "engine/script/modules/source.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_contents.h"
@@ -112,12 +113,16 @@ static const char *const nested_fields[] = {
 /* Under any other name, an inherited function is a method of a class. */
 #define FUNCTION_FIELDS " before_write deliver filter project run "
 
+/* A class may have these for its own purposes, and some of them mean nothing. */
+#define FIELDS_OF_CLASSES " atomic edition name type "
+
 /* Fields whose entries have names of the author's choice. In the first ones, those entries can be functions. */
 #define FUNCTION_COLLECTIONS " conditions procedures "
 #define COLLECTIONS          FUNCTION_COLLECTIONS "args attributes fields indexes jobs migrations triggers "
 
 struct review {
     const struct pl_lua_file *file;
+    struct pl_findings *findings; /* NULL: all ignored fields cause a warning */
     bool takes_functions;
     struct pl_reason ignored;    /* the paths of those fields, with commas */
     struct pl_reason first_path; /* of the table that inherits the first one */
@@ -144,6 +149,8 @@ static void warn(lua_State *L, const struct review *review, const char *path, co
     const struct pl_lua_file *file = review->file;
     int line;
 
+    if (review->findings != NULL && pl_sandbox_of(L) == NULL)
+        return; /* a program gets its warnings afterwards, at its own line */
     if (file == NULL) {
         pl_diagnostics_warn_caller(L, message);
         return;
@@ -152,12 +159,28 @@ static void warn(lua_State *L, const struct review *review, const char *path, co
     pl_diagnostics_warn_at(L, lua_pushfstring(L, "%s:%d", file->name, line), message);
 }
 
-/* They get one warning together, because the log shows only one for each line. */
-static void note_ignored(lua_State *L, struct review *review, const struct place *place, int key)
+static void add_finding(const struct review *review, const char *path, const char *message)
+{
+    const struct pl_lua_file *file = review->file;
+
+    pl_findings_add(review->findings, file->code_hash, file->name,
+                    pl_source_line_of_field(file->text, pl_str(path)), message);
+}
+
+/* Those that may be harmless get one warning together, because the log shows only one for each line. */
+static void note_ignored(lua_State *L, struct review *review, const struct place *place, int key,
+                         bool may_be_harmless)
 {
     struct pl_reason before = review->ignored;
     const char *path = push_path(L, place, key);
 
+    if (review->findings != NULL && !may_be_harmless) {
+        add_finding(
+            review, path,
+            lua_pushfstring(L, "%s is inherited, and so is ignored: assign it in its own table", path));
+        lua_pop(L, 2);
+        return;
+    }
     if (before.text[0] == '\0')
         pl_reason_set(&review->first_path, 0, "%s", place->path);
     pl_reason_set(&review->ignored, 0, "%s%s%s", before.text, before.text[0] == '\0' ? "" : ", ", path);
@@ -167,15 +190,21 @@ static void note_ignored(lua_State *L, struct review *review, const struct place
 static void review_known_fields(lua_State *L, struct review *review, const struct place *place)
 {
     int table = lua_gettop(L);
+    /* A default for every name is not meant as any one field. */
+    bool has_default = pl_contents_try_field(L, table, "no_such_field") != LUA_TNIL;
 
+    lua_settop(L, table);
     for (const char *const *name = place->depth == 0 ? top_fields : nested_fields; *name != NULL; name++) {
         int type = has_own_field(L, table, *name) ? LUA_TNIL : pl_contents_try_field(L, table, *name);
         bool is_method = type == LUA_TFUNCTION && !pl_source_is_among(pl_str(*name), FUNCTION_FIELDS);
 
         if (type != LUA_TNIL && !is_method &&
             !(review->takes_functions && place->depth == 0 && can_inherit(L, table, *name))) {
+            bool is_off = !lua_toboolean(L, -1);
+
             lua_pushstring(L, *name);
-            note_ignored(L, review, place, lua_gettop(L));
+            note_ignored(L, review, place, lua_gettop(L),
+                         is_off || has_default || pl_source_is_among(pl_str(*name), FIELDS_OF_CLASSES));
         }
         lua_settop(L, table);
     }
@@ -197,7 +226,7 @@ static void review_entries(lua_State *L, struct review *review, const struct pla
             pl_sandbox_charge(L, ENTRY_CHARGE_BYTES);
             lua_pushvalue(L, key);
             if (!is_of_class && lua_rawget(L, table) == LUA_TNIL)
-                note_ignored(L, review, place, key);
+                note_ignored(L, review, place, key, has_functions); /* calling it is an error */
         }
     }
     lua_settop(L, table);
@@ -231,10 +260,39 @@ static void review_table(lua_State *L, struct review *review, const struct place
         review_known_fields(L, review, place);
 }
 
+/* The definition is on top of the stack. Its own misspelt fields are errors anyway. */
+static void find_misspelt_hook(lua_State *L, const struct review *review)
+{
+    int table = lua_gettop(L), ancestor = table + 1, key = table + 2;
+
+    if (!has_own_field(L, table, "table") || pl_contents_try_field(L, table, "before_write") != LUA_TNIL) {
+        lua_settop(L, table);
+        return;
+    }
+    lua_settop(L, table);
+    lua_pushvalue(L, table);
+    for (int i = 0; i < ANCESTORS_MAX && luaL_getmetafield(L, ancestor, "__index") == LUA_TTABLE; i++) {
+        lua_replace(L, ancestor);
+        for (lua_pushnil(L); lua_next(L, ancestor) != 0; lua_settop(L, key)) {
+            const char *name = lua_type(L, key) == LUA_TSTRING ? lua_tostring(L, key) : "";
+
+            pl_sandbox_charge(L, ENTRY_CHARGE_BYTES);
+            if (name[0] != '_' && lua_isfunction(L, -1) &&
+                pl_spelling_is_alike(pl_str(name), pl_str("before_write")))
+                add_finding(
+                    review, name,
+                    lua_pushfstring(L, "the inherited function %s never runs: name it before_write", name));
+        }
+    }
+    lua_settop(L, table);
+}
+
 static int review_definition(lua_State *L)
 {
     struct review *review = lua_touserdata(L, 1);
 
+    if (review->findings != NULL)
+        find_misspelt_hook(L, review);
     review_table(L, review, &(struct place){ .path = "" });
     if (review->ignored.text[0] != '\0')
         warn(L, review, review->first_path.text,
@@ -244,18 +302,28 @@ static int review_definition(lua_State *L)
 }
 
 /* Whatever an __index does to the definition, a warning must not become an error. */
-void pl_inheritance_warn(lua_State *L, int index, const struct pl_lua_file *file, bool takes_functions)
+static void run_review(lua_State *L, int index, struct review *review)
 {
-    struct review review = { .file = file, .takes_functions = takes_functions };
     int top = lua_gettop(L);
 
     index = lua_absindex(L, index);
     luaL_checkstack(L, 3, NULL);
     lua_pushcfunction(L, review_definition);
-    lua_pushlightuserdata(L, &review);
+    lua_pushlightuserdata(L, review);
     lua_pushvalue(L, index);
     if (lua_pcall(L, 2, 0, 0) == LUA_ERRMEM)
         pl_sandbox_fail_memory(L);
     lua_settop(L, top);
     pl_sandbox_check(L);
+}
+
+void pl_inheritance_check(lua_State *L, int index, const struct pl_lua_file *file,
+                          struct pl_findings *findings)
+{
+    run_review(L, index, &(struct review){ .file = file, .findings = findings, .takes_functions = true });
+}
+
+void pl_inheritance_warn(lua_State *L, int index, bool takes_functions)
+{
+    run_review(L, index, &(struct review){ .takes_functions = takes_functions });
 }

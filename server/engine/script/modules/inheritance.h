@@ -2,24 +2,28 @@
 #ifndef PL_ENGINE_SCRIPT_MODULES_INHERITANCE_H
 #define PL_ENGINE_SCRIPT_MODULES_INHERITANCE_H
 
+#include "engine/script/diagnostics/findings.h"
 #include "engine/script/modules/files.h"
 
 #include <lua.h>
 
 /*
  * What a definition gets through __index. It inherits only the two fields that guard writes. Releases up to 0.5.0 read no
- * inherited field, and any other could make an upgrade start work, change items or stop a module from loading. So those only
- * cause a warning. Both functions run the script's __index, and take an error there for an absent field.
+ * inherited field, and any other could make an upgrade start work, change items or stop a module from loading. So those are
+ * findings. All functions here run the script's __index, and take an error there for an absent field.
  */
 
 /** Push the definition at `index` as a table that has the inherited fields itself. May raise. */
 void pl_inheritance_push_definition(lua_State *L, int index);
 
 /**
- * Warn of the ignored fields in the definition at `index`, at any depth. Call this after the definition has been read, because
- * an __index may change its table. `file` is NULL for a program's table, whose warnings name the calling line.
- * `takes_functions`: it was read with pl_inheritance_push_definition(). May raise.
+ * Add the ignored fields of the definition at `index`, at any depth, to `findings`, which may be NULL. Those that may be harmless cause
+ * a warning instead. Call this after the definition has been read, because an __index may change its table. May raise.
  */
-void pl_inheritance_warn(lua_State *L, int index, const struct pl_lua_file *file, bool takes_functions);
+void pl_inheritance_check(lua_State *L, int index, const struct pl_lua_file *file,
+                          struct pl_findings *findings);
+
+/** Warn of those fields at a program's calling line. `takes_functions`: it was read with pl_inheritance_push_definition(). */
+void pl_inheritance_warn(lua_State *L, int index, bool takes_functions);
 
 #endif

@@ -2,7 +2,7 @@
 #include "engine/script/modules/module.h"
 
 #include "engine/script/diagnostics/edition.h"
-#include "engine/script/diagnostics/lint.h"
+#include "engine/script/diagnostics/load_checks.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/modules/closure_hash.h"
 #include "engine/script/modules/require.h"
@@ -24,7 +24,8 @@ struct run {
     struct pl_module *module;
     const struct pl_lua_file *file;
     cJSON *definition;
-    struct pl_table *table; /* of a first run, until it is known to be valid */
+    struct pl_table *table;       /* of a first run, until it is known to be valid */
+    struct pl_findings *findings; /* NULL: nothing is checked */
     uint32_t values_left;
     int rc;
     struct pl_reason *why;
@@ -214,20 +215,6 @@ static const char *hint_for(const struct run *run, struct pl_bytes field, const 
                : ", edition, procedures, jobs. If this is shared code, require it or move it to a subfolder";
 }
 
-/* Other definitions may name a finished migration without its function. In a module that is a mistake. */
-static int check_migrations(const cJSON *definition, struct pl_reason *why)
-{
-    const cJSON *migration;
-
-    cJSON_ArrayForEach(migration, cJSON_GetObjectItemCaseSensitive(definition, "migrations"))
-    {
-        if (cJSON_GetObjectItemCaseSensitive(migration, "run") == NULL)
-            return pl_reason_set(why, PL_EINVALID, "migrations: %s needs the function run",
-                                 cJSON_GetObjectItemCaseSensitive(migration, "name")->valuestring);
-    }
-    return 0;
-}
-
 /* A description of an attached table has all fields, but its module has only functions. */
 static int check_attached(const cJSON *definition, struct pl_reason *why)
 {
@@ -269,15 +256,13 @@ static int read_definition(lua_State *L, struct run *run)
 
     if (rc != 0)
         return rc;
-    rc = pl_edition_take(run->definition, &run->module->has_edition, &why);
+    rc = pl_edition_take(run->definition, &why);
     if (rc == 0)
         rc = pl_routines_take(run->definition, &run->module->routines, &why);
     if (rc == 0)
         rc = check_attached(run->definition, &why);
     if (rc == 0 && (run->module->routines.all == NULL || run->definition->child != NULL))
         rc = pl_table_from_json(run->definition, true, &run->table, &why);
-    if (rc == 0)
-        rc = check_migrations(run->definition, &why);
     if (rc == 0)
         rc = check_lambdas(run->table, &why);
     if (rc == 0)
@@ -337,7 +322,8 @@ static void find_functions(lua_State *L, struct pl_module *module)
     for (uint32_t i = 0; i < table->migration_count && lua_istable(L, -1); i++) {
         lua_rawgeti(L, -1, i + 1);
         push_field(L, -1, pl_str("run"));
-        if (table->migrations[i].code_hash == 0) /* after the first run, other threads may read the table */
+        /* After the first run, other threads may read the table. */
+        if (table->migrations[i].code_hash == 0 && lua_isfunction(L, -1))
             table->migrations[i].code_hash = pl_closure_hash_logic(L, -1, 1);
         module->migrations[i] = take_function(L);
         lua_pop(L, 1);
@@ -429,17 +415,15 @@ static int take_module(lua_State *L, struct run *run)
     if (is_first_run && (read_definition(L, run) != 0 || keep_table(run) != 0))
         return 0;
     lua_settop(L, 2);
-    lua_pushvalue(L, 1); /* the edition must find no new mistakes in what is inherited */
-    if (is_first_run && run->module->has_edition && pl_sandbox_of(L) != NULL)
-        pl_lint_edition(L, run->file, run->module->table);
-    lua_settop(L, 2);
+    if (run->findings != NULL)
+        pl_load_checks_run(L, run->file, run->module, run->findings);
     run->module->is_read = true;
     if (run->module->table != NULL)
         find_functions(L, run->module);
     for (uint32_t i = 0; i < run->module->routines.count; i++)
         find_routine(L, run, &run->module->routines.all[i]);
-    if (is_first_run && pl_sandbox_of(L) != NULL)
-        pl_inheritance_warn(L, 1, run->file, true);
+    if (is_first_run)
+        pl_inheritance_check(L, 1, run->file, run->findings);
     return 0;
 }
 
@@ -468,9 +452,11 @@ static int end_run(struct run *run, int rc)
 }
 
 int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
-                  uint32_t time_ms, struct pl_reason *why)
+                  uint32_t time_ms, struct pl_findings *findings, struct pl_reason *why)
 {
-    struct run run = { .module = module, .file = file, .values_left = DEFINITION_VALUES_MAX, .why = why };
+    struct run run = {
+        .module = module, .file = file, .findings = findings, .values_left = DEFINITION_VALUES_MAX, .why = why
+    };
     int rc = pl_sandbox_call(sandbox, time_ms, body, &run, why);
 
     if (rc == PL_ESCRIPT || rc == PL_EREJECTED) {
@@ -492,16 +478,27 @@ static int read_body(lua_State *L)
 int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_file *file,
                    struct pl_reason *why)
 {
-    struct run run = { .module = module, .file = file, .values_left = DEFINITION_VALUES_MAX, .why = why };
+    struct pl_findings findings = { 0 };
+    struct run run = { .module = module,
+                       .file = file,
+                       .findings = &findings,
+                       .values_left = DEFINITION_VALUES_MAX,
+                       .why = why };
 
     lua_insert(L, -2);
     lua_pushcclosure(L, read_body, 1);
     lua_insert(L, -2);
     lua_pushlightuserdata(L, &run);
-    if (lua_pcall(L, 2, 0, 0) == LUA_OK)
-        return end_run(&run, 0);
-    lua_pop(L, 1);
-    return end_run(&run, out_of_memory(&run)); /* nothing else raises there */
+    if (lua_pcall(L, 2, 0, 0) != LUA_OK) {
+        lua_pop(L, 1);
+        out_of_memory(&run); /* nothing else raises there */
+    } else if (pl_buf_status(&findings.all) != 0) {
+        out_of_memory(&run);
+    } else if (pl_findings_count(&findings) > 0) {
+        run.rc = pl_reason_set(why, PL_ECONFIG, "%s", pl_findings_at(&findings, 0)->message.text);
+    }
+    pl_buf_deinit(&findings.all);
+    return end_run(&run, 0);
 }
 
 void pl_module_deinit(struct pl_module *module)

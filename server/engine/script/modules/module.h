@@ -14,7 +14,6 @@
  */
 struct pl_module {
     bool is_read;           /* the first run has succeeded */
-    bool has_edition;       /* edition.h */
     struct pl_table *table; /* owned reference; NULL: the module has only routines */
     struct pl_routines routines;
     int before_write;
@@ -28,14 +27,15 @@ struct pl_module {
 /**
  * Run `file` in a new environment of `sandbox`, for at most `time_ms`. The first run reads the definition into
  * `module->table`. A later one (another state, the same text) only finds its functions again. PL_ECONFIG with "file:line:
- * field.path: what was expected", or PL_ENOMEM. A file that others require need not define anything.
+ * field.path: what was expected", or PL_ENOMEM. A file that others require need not define anything. `findings` gets those of
+ * the checks at load, or is NULL if this text has been checked already.
  */
 int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
-                  uint32_t time_ms, struct pl_reason *why);
+                  uint32_t time_ms, struct pl_findings *findings, struct pl_reason *why);
 
 /**
  * Read the definition on top of an embedding program's stack, as a first run would. The references go into the table
- * below it. Pops both. Errors as above.
+ * below it. Pops both. Errors as above, and a finding is PL_ECONFIG too.
  */
 int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_file *file,
                    struct pl_reason *why);

@@ -78,21 +78,41 @@ static bool unpack(struct pl_bytes packed, struct pl_script_file *files, uint32_
     return offset > 0 && offset == packed.len;
 }
 
+/* The caller frees `*files`. */
+static int list_files(struct pl_bytes packed, struct pl_script_file **files, uint32_t *count,
+                      struct pl_reason *why)
+{
+    if (!unpack(packed, NULL, count))
+        return pl_reason_set(why, PL_EINVALID,
+                             "the set of Lua modules cannot be read: it is damaged, or from a newer version");
+    *files = calloc(*count + 1u, sizeof **files);
+    if (*files == NULL)
+        return PL_ENOMEM;
+    unpack(packed, *files, count);
+    return 0;
+}
+
+int pl_pack_read_files(struct pl_bytes packed, struct pl_lua_files *out)
+{
+    struct pl_script_file *files = NULL;
+    uint32_t count;
+    int rc = list_files(packed, &files, &count, NULL);
+
+    if (rc == 0)
+        rc = pl_lua_files_init(out, files, count);
+    free(files);
+    return rc;
+}
+
 int pl_pack_load(struct pl_bytes packed, const struct pl_script_limits *limits, struct pl_clock clock,
                  struct pl_script_log *log, struct pl_script **out, struct pl_reason *why)
 {
-    struct pl_script_file *files;
+    struct pl_script_file *files = NULL;
     uint32_t count;
-    int rc;
+    int rc = list_files(packed, &files, &count, why);
 
-    if (!unpack(packed, NULL, &count))
-        return pl_reason_set(why, PL_EINVALID,
-                             "the set of Lua modules cannot be read: it is damaged, or from a newer version");
-    files = calloc(count + 1u, sizeof *files);
-    if (files == NULL)
-        return PL_ENOMEM;
-    unpack(packed, files, &count);
-    rc = pl_script_load(limits, clock, log, files, count, out, why);
+    if (rc == 0)
+        rc = pl_script_load(limits, clock, log, files, count, out, why);
     free(files);
     return rc;
 }

@@ -30,6 +30,9 @@ static inline bool pl_pack_is_empty(struct pl_bytes packed)
 /** Never 0. */
 uint64_t pl_pack_hash(struct pl_bytes packed);
 
+/** As pl_lua_files_init(). PL_EINVALID: the bytes are no packed set. */
+int pl_pack_read_files(struct pl_bytes packed, struct pl_lua_files *out);
+
 /** As pl_script_load(). PL_EINVALID: the bytes are no packed set. */
 int pl_pack_load(struct pl_bytes packed, const struct pl_script_limits *limits, struct pl_clock clock,
                  struct pl_script_log *log, struct pl_script **out, struct pl_reason *why);

@@ -346,6 +346,37 @@ bool pl_source_scan_next(struct pl_source_scan *scan)
     return scan->token.len > 0;
 }
 
+bool pl_source_is_word(struct pl_bytes token)
+{
+    return token.len > 0 && is_word(token.data[0]);
+}
+
+bool pl_source_is_name(struct pl_bytes token)
+{
+    return pl_source_is_word(token) && token.data[0] > '9' && !pl_source_is_among(token, " nil true false ");
+}
+
+bool pl_source_take(struct pl_source_scan *scan, const char *const *pattern)
+{
+    struct pl_source_scan s = *scan;
+
+    for (; *pattern != NULL; pattern++)
+        if (!pl_source_scan_next(&s) ||
+            !(**pattern == '\0' ? pl_source_is_name(s.token) : pl_source_is_among(s.token, *pattern)))
+            return false;
+    *scan = s;
+    return true;
+}
+
+void pl_source_skip_arguments(struct pl_source_scan *scan)
+{
+    for (int open = 0; pl_source_scan_next(scan);) {
+        open += pl_source_is_among(scan->token, " ( { ") - pl_source_is_among(scan->token, " ) } ");
+        if (open <= 0)
+            return;
+    }
+}
+
 bool pl_source_has_assignment(struct pl_bytes text, const char *name, const char *value)
 {
     if (text.len == 0 || memmem(text.data, text.len, value, strlen(value)) == NULL)

@@ -61,6 +61,18 @@ struct pl_source_scan pl_source_scan_begin(struct pl_bytes text);
 /** False at the end of the text. */
 bool pl_source_scan_next(struct pl_source_scan *scan);
 
+/** True for a name, a keyword or a numeral. */
+bool pl_source_is_word(struct pl_bytes token);
+/** True for a name or a keyword, except nil, true and false. */
+bool pl_source_is_name(struct pl_bytes token);
+
+/** Advance over the next tokens if they match `pattern`, whose elements are as for pl_source_is_among(), or "" for any name. */
+bool pl_source_take(struct pl_source_scan *scan, const char *const *pattern);
+#define PL_TOKENS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+/** Advance from a function's name to the end of its arguments. */
+void pl_source_skip_arguments(struct pl_source_scan *scan);
+
 /** The line (from 1) of the byte `at`. */
 uint32_t pl_source_line_at(struct pl_bytes text, size_t at);
 

@@ -1,0 +1,61 @@
+--- Modules that 0.6.0 loads, each of which breaks a check at load.
+local mistaken = {}
+
+function mistaken.trigger(fields) return "stream = 'new_image', triggers = { t = { " .. fields .. " } }" end
+
+function mistaken.index(fields)
+  return "attributes = { Title = 'S?' }, indexes = { ByX = { partition_key = 'X:S', " .. fields .. " } }"
+end
+
+function mistaken.procedure(args) return "procedures = { NAME = { args = " .. args .. ", run = print } }" end
+
+local function hook(body) return "before_write = function(_, new) " .. body .. " return true end" end
+
+--- The fields, which are on line 2, and the finding after the file's name. `top` is code on line 1.
+mistaken.ROWS = {
+  { "ttl = '30d'", '2: ttl names the attribute "30d", because it takes no duration' },
+  { "ttl = 'Until:N'", '2: ttl names the attribute "Until:N", so no item would expire: leave out the type' },
+  { "ttl = 'Ends', attributes = { Ends = 'S?' }", '2: ttl names the attribute "Ends", so no item would expire' },
+  { "ttl = 'P'", '2: ttl names the attribute "P", so no item would expire' },
+  { "ttl = 'A', ttl = 'B'", "2: the field ttl is given twice" },
+  { "procedures = { NAME = function(db) for _, item in db:query('T', {}) do end end }", "2: a query is an iterator" },
+  { "procedures = { NAME = function(db) for _ in ipairs(db:scan 'T') do end end }", "2: a scan is an iterator" },
+  { "", "1: before_write is not in the table", top = "local function before_write() end" },
+  { "", "1: before_write is not in the table", top = "local before_write = function() end" },
+  { "", "1: before_write is not in the table", top = "before_write = function() end" },
+  { "before_write = rules.chek", "2: before_write is not in the table", top = "local rules = { check = print }" },
+  { "before_write = validate", "2: before_write is not in the table" },
+  { "", "1: the inherited function before_wirte never runs", top = "local Base = { before_wirte = print }" },
+  { "", "1: attributes is inherited", top = "local Base = { attributes = { A = 'S' } }" },
+  { "sort_key = 'K:N', indexes = { ByA = setmetatable({ sort_key = 'A:S' }, { __index = { unique = true } }) }",
+    "2: indexes.ByA.unique is inherited" },
+  { hook "local c = perilune.copy(new) c.Password = nil", "2: the changes to the copy c are not stored" },
+  { hook "local c = perilune.copy(new) c.V = c.V:lower()", "2: the changes to the copy c are not stored" },
+  { hook "if new then new = perilune.copy(new) new.V = 1 end", "2: the changes to the copy new are not stored" },
+  { mistaken.index "project = { 'Name, Mail' }", '2: indexes.ByX.project names one attribute "Name, Mail"' },
+  { mistaken.index "project = { 'Titel' }", "2: indexes.ByX.project names Titel, but the table has Title" },
+  { mistaken.index "project = function(book) return { X = book.Titel } end", "2: the project of ByX reads Titel" },
+  { mistaken.index "project = function(book) return { X = book.p } end", "2: the project of ByX reads p" },
+  { mistaken.trigger "atomic = false, run = function() end", "2: triggers.t.atomic: each run of a trigger is one" },
+  { mistaken.trigger "filter = function(e) return e.event == 'INSERT' end, run = print", "2: a record's event is" },
+  { mistaken.trigger "run = function(all) for _, e in ipairs(all) do print(e.event ~= 'delete') end end",
+    "2: a record's event is never 'delete'" },
+  { mistaken.trigger "run = function(all) print(all[1].event == 'new') end", "2: a record's event is never 'new'" },
+  { mistaken.procedure "{ n = { type = 'N', integer = true, min = 1 } }", "2: procedures.p" },
+  { mistaken.procedure "{ l = { type = 'L', of = { type = 'N', integer = true, max = 1 } } }", "2: procedures.p" },
+}
+
+function mistaken.module(name, row)
+  local top, fields = row.top or "", row[1]:gsub("NAME", "p" .. name)
+  local result = top:find "Base" and "setmetatable(M, { __index = Base })" or "M"
+  return ("%s local M = { table = %q, partition_key = 'P:S',\n%s }\nreturn %s\n"):format(top, name, fields, result)
+end
+
+--- The file mN.lua of each row, which defines the table ThingsN.
+function mistaken.files()
+  local files = {}
+  for i, row in ipairs(mistaken.ROWS) do files[("m%d.lua"):format(i)] = mistaken.module("Things" .. i, row) end
+  return files
+end
+
+return mistaken
