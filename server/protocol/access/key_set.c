@@ -447,13 +447,14 @@ int pl_key_set_salvage(struct pl_bytes text, const struct pl_access_keys *others
 
     if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
         return PL_ECONFIG;
-    if (pl_bytes_has_prefix(text, pl_str("\xEF\xBB\xBF")))
-        skip(&text, 3);
     draft = new_set(text);
     if (draft == NULL)
         return PL_ENOMEM;
     blank_comments(draft);
-    for (text = pl_bytes(draft->text, draft->text_bytes); text.len > 0;)
+    text = pl_bytes(draft->text, draft->text_bytes);
+    if (pl_bytes_has_prefix(text, pl_str("\xEF\xBB\xBF")))
+        skip(&text, 3);
+    while (text.len > 0)
         (void)add_line(draft, take_line(&text), NULL);
     rc = complete(draft, others);
     if (rc == 0)
