@@ -1,5 +1,5 @@
 // Transfers by transactions and procedures. Each is repeated with its token until it succeeds, so it must count exactly once.
-// Bursts of transactions also add to the same counters, so that the ring enables shared locks and uses them.
+// Bursts of transactions also add to the same counters, so that the ring uses shared locks.
 // Some calls get all accounts in a loop, so they scout. Bursts of long calls keep the workers busy, so that the short thread abandons runs.
 import { attempt, difference, eventually, expect, insist, pick } from "../checks.mjs";
 

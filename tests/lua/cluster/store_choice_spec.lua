@@ -50,7 +50,6 @@ describe("the choice of a store #direct", function()
     await_runs(in_runs)
     cluster.lead "n1"
     assert.are.equal("OK", client:ask "DROP Dropped")
-    cluster.wait_for("n2", "discards")
     store.await(client, "the space is back", function()
       assert(store.is_sound(client))
       return store.stat(client, "store_bytes") < 1000000 and store.stat(in_runs, "store_bytes") < 1000000

@@ -42,16 +42,13 @@ describe("an inherited before_write in a cluster #direct", function()
     cluster.says(put_at_leader "n2", "closed for good")
   end)
 
-  it("cannot replace a rule in force while a node is missing", function()
+  it("replaces a rule in force while a node is missing", function()
     write_module(OWN)
     found()
     cluster.lead "n1"
     cluster.stop "n3"
     write_module(INHERITING)
-    cluster.wait_until("the missing node is noticed", function()
-      return nodes.n1:shell("-c", "RELOAD CHECK"):find "now inherits.*definitions%-5.*n3 is missing"
-    end)
-    cluster.says(nodes.n1:shell("-c", "RELOAD"), "definitions-5")
+    cluster.says(nodes.n1:shell("-c", "RELOAD"), "OK")
     cluster.says(nodes.n1:shell("-c", 'PUT Rules {"P":1}'), "closed for good")
   end)
 end)

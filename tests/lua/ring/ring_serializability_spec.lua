@@ -182,7 +182,7 @@ local function expect_one_receipt_for_each_call()
   cluster.says(must("n1", "CHECK"), '"ok":true')
 end
 
---- Go on until the nodes have counted each way to a commit. Shared locks begin only after some contention.
+--- Go on until the nodes have counted each way to a commit.
 local function use_every_way()
   cluster.wait_until("every way to a commit was taken", function()
     local direct, relayed, shared, fetched = 0, 0, 0, 0

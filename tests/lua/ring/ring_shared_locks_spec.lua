@@ -1,7 +1,6 @@
 --- ADDs that share their locks across the groups of a ring, and the triggers that rely on them.
 local cluster = require "cluster"
 local line_client = require "line_client"
-local markdown = require "markdown"
 local recovery = require "recovery"
 local ring = require "ring"
 local scratch = require "scratch"
@@ -134,7 +133,6 @@ describe("shared locks in a ring", function()
     server.remove(folder .. "/backup")
     server.remove(folder .. "/restored")
     run("backup", folder .. "/backup", ...)
-    assert.is_nil(run("check", folder .. "/backup"):find("shared-locks", 1, true))
     run("restore", folder .. "/backup", folder .. "/restored")
     expect_total(run("export", "--data", folder .. "/restored", "Accounts", "-"))
     return run("check", folder .. "/restored")
@@ -142,13 +140,11 @@ describe("shared locks in a ring", function()
 
   before_each(function() paid = 0 end)
 
-  it("begin with contention, and add each amount once through moves and backups #threads", function()
+  it("add each amount once through moves and backups #threads", function()
     found({ ["accounts.lua"] = BANK }, 1, 4)
     must("n1", ('CALL pay_all {"count":%d}'):format(ACCOUNTS))
     paid = 1
-    assert.is_nil(markdown.read(folder .. "/n1.log"):find("shared-locks", 1, true))
     pay_until_shared()
-    cluster.wait_for("n1", "shared-locks")
     expect_payments()
     start_transfers()
     for i = 1, 3 do
@@ -212,7 +208,6 @@ describe("shared locks in a ring", function()
       cluster.kill "n1"
       stop_transfers()
       local before, writes = run("check", folder .. "/n1"), '"stream_records":(%d+)'
-      says(before, "shared-locks")
       local after = expect_total_in_backup("--data", folder .. "/n1")
       return tonumber(after:match(writes)) > tonumber(before:match(writes))
     end)
