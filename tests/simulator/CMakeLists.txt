@@ -78,6 +78,13 @@ pl_test(simulator/ring_uneven ring_simulator --uneven)
 pl_test(simulator/ring_large ring_simulator --large)
 pl_test(simulator/ring_coverage ring_simulator --coverage 300 1)
 
+# Links of limited rate, and transfers that do not fit them.
+pl_test(simulator/ring_narrow ring_simulator --narrow 1 1)
+foreach(name pages_of_fixed_size copies_not_paced)
+  pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
+  pl_must_fail(${name} ${name} --narrow 20 1)
+endforeach()
+
 # Errors in what clients are shown, which need uneven speeds or clients that react.
 foreach(name follower_told_early reader_releases_early keyless_write_unseen start_forgets_writes start_reads_at_once
              reading_call_unvalidated parked_call_sleeps)

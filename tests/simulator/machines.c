@@ -24,7 +24,8 @@ enum {
     CHECKPOINT_MS_MAX = 20,
     SLOW_SYNC_MS = 10, /* see replica_leads_slowly() */
     CHECKPOINT_MS = 200,
-    LAZY_DIGESTS = 32, /* at one of so many entries */
+    QUEUED_MS_MAX = 2000, /* on a link of limited rate */
+    LAZY_DIGESTS = 32,    /* at one of so many entries */
 };
 
 #define MS UINT64_C(1000000)
@@ -487,6 +488,23 @@ static uint16_t place_of(const struct machines *machines, uint16_t node)
     return (uint16_t)((node - 1) % machines->count + 1);
 }
 
+/* Returns the time until the letter has crossed a link of limited rate. */
+static uint64_t occupy_link(struct machines *machines, const struct machines_letter *letter)
+{
+    uint64_t *free_us =
+        &machines->link_free_us[place_of(machines, letter->from)][place_of(machines, letter->to)];
+    uint64_t now_us = machines->now_ms * 1000, queued_ms;
+
+    *free_us =
+        (*free_us > now_us ? *free_us : now_us) + letter->copy.len * 1000 / machines->link_bytes_per_ms;
+    queued_ms = *free_us / 1000 - machines->now_ms;
+    if (queued_ms > QUEUED_MS_MAX)
+        MACHINES_FAIL(machines, "at %llu ms the link from node %u to node %u is full for %llu ms",
+                      (unsigned long long)machines->now_ms, letter->from, letter->to,
+                      (unsigned long long)queued_ms);
+    return queued_ms;
+}
+
 static void post(struct machines *machines, const struct machines_letter *content)
 {
     struct machines_letter *letter = malloc(sizeof *letter), **at = &machines->letters;
@@ -501,6 +519,8 @@ static void post(struct machines *machines, const struct machines_letter *conten
     if (letter->kind != UNFINISHED && letter->to != 0)
         letter->at_ms += machines_draw_link_delay(machines, place_of(machines, letter->from),
                                                   place_of(machines, letter->to));
+    if (machines->link_bytes_per_ms != 0 && letter->kind != MESSAGE && letter->kind != UNFINISHED)
+        letter->at_ms += occupy_link(machines, letter);
     if (happens(machines, machines->late))
         letter->at_ms += machines_chance(machines, 1000);
     while (*at != NULL && (*at)->at_ms <= letter->at_ms)

@@ -100,6 +100,10 @@ struct machines {
     bool crashes_at_start; /* the power may go again while a machine starts */
     uint64_t cut_until_ms[MACHINES_MAX + 1][MACHINES_MAX + 1]; /* by their places */
 
+    /* Notes and copies queue on each link, even when all is healed. The messages of Raft have a connection of their own. */
+    uint32_t link_bytes_per_ms;                                /* 0: there is no limit */
+    uint64_t link_free_us[MACHINES_MAX + 1][MACHINES_MAX + 1]; /* when all that was sent has crossed it */
+
     struct machine at[MACHINES_MAX + 1]; /* from 1 on; 0 is no member */
     struct machines_letter *letters;
     struct {

@@ -456,9 +456,11 @@ struct ring {
     struct ring_archive *archive;        /* NULL: this run has none */
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
-    bool has_shared_adds; /* the variant RING_SHARED_ADDS */
-    bool has_faults;      /* other than uneven speeds */
-    bool is_uneven;       /* the variant RING_UNEVEN */
+    bool has_ballast;      /* the table of scribbles stays as it is */
+    uint32_t ballast_left; /* so many more of them are new items that stay */
+    bool has_shared_adds;  /* the variant RING_SHARED_ADDS */
+    bool has_faults;       /* other than uneven speeds */
+    bool is_uneven;        /* the variant RING_UNEVEN */
     uint32_t teller_think_ms, hot_branches;
     uint32_t readers;    /* of 8 requests of busy tellers, so many are drawn as transactions that only read */
     uint32_t late_ms;    /* at most, until a router turns to a read that has waited for locks */
@@ -744,6 +746,7 @@ enum ring_variant {
     RING_SHARED_ADDS, /* most writes of accounts only add, and their table lets them share locks */
     RING_WITH_ARCHIVE,
     RING_MANY_COMMITS, /* also with an archive */
+    RING_NARROW,       /* a move and a copy over links of limited rate */
     RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
     RING_LARGE,        /* some commits have thousands of writes */
 };

@@ -406,6 +406,11 @@ static void ask_to_scribble(struct ring *ring, struct ring_client *client)
         padding = floods(ring, client) ? SCRIBBLE_BYTES_MAX : (int)ring_chance(ring, ring->scribble_bytes);
     char item[SCRIBBLE_BYTES_MAX + 100];
 
+    if (ring->ballast_left > 0) {
+        sort_key = 1 + (int)ring->ballast_left--;
+        padding = SCRIBBLE_BYTES_MAX;
+        expires_s += 3600;
+    }
     snprintf(item, sizeof item, "{\"P\":%u,\"S\":%d,\"V\":%d,\"E\":%llu,\"X\":\"%*s\"}", client->counter,
              sort_key, padding, expires_s, padding, "");
     op->asked.table_name = pl_str(RING_SCRATCH_TABLE);
@@ -420,6 +425,8 @@ static enum ring_task choose_task(struct ring *ring, const struct ring_counter *
 
     if (ring->is_resting)
         return counter->is_verified ? RING_TAILING : RING_SCANNING;
+    if (ring->ballast_left > 0)
+        return RING_SCRIBBLING;
     return tasks[ring_chance(ring, sizeof tasks / sizeof tasks[0])];
 }
 

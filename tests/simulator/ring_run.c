@@ -669,6 +669,98 @@ static void spread_and_slow_down(struct run *run)
     ring->late_ms = chance(run, 4) == 0 ? 0 : 8U * ring->machines.speeds.slow_ms;
 }
 
+/* ---- links of limited rate ---------------------------------------------------------------------------- */
+
+enum { BALLAST_ITEMS = 2000, NARROW_MS_MAX = 120000, NARROW_SLACK_MS = 2000 };
+
+/* The server's own sizes of pages, and no faults. */
+static void draw_narrow(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    run->has_one_group = false;
+    run->down_ms = 1;
+    ring->machines.count = 4;
+    ring->machines.page_bytes = 0;
+    ring->machines.keep_log_bytes = 0;
+    ring->machines.segment_bytes = 1 << 20;
+    ring->replace_after_ms = 20000;
+    ring->scribble_bytes = 100;
+    ring->teller_think_ms = CALM_THINK_MS;
+    ring->schema.pause_ms = 100;
+    ring->barrier.pause_ms = 0;
+    ring->has_ballast = true;
+}
+
+static void wait_narrow(struct run *run, uint64_t since_ms, const char *what)
+{
+    pass_ms(run);
+    if (run->ring.machines.now_ms > since_ms + NARROW_MS_MAX)
+        RING_FAIL(&run->ring, "%s takes over %d ms", what, NARROW_MS_MAX);
+}
+
+static void fill_with_ballast(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    ring->think_ms = CALM_THINK_MS;
+    while (!failed(run) && (!ring_is_spread(ring) || ring_find_unrest(ring) != NULL))
+        wait_narrow(run, 0, "spreading the ring");
+    ring->think_ms = 2;
+    for (ring->ballast_left = BALLAST_ITEMS; !failed(run) && ring->ballast_left > 0;)
+        wait_narrow(run, 0, "filling the ring");
+    ring->think_ms = CALM_THINK_MS;
+    for (int i = 0; i < CALM_THINK_MS; i++)
+        pass_ms(run);
+}
+
+/* All requests must succeed meanwhile. */
+static void move_over_narrow_links(struct run *run)
+{
+    struct ring *ring = &run->ring;
+    struct pl_planner_order order = { PL_PLANNER_MOVE, .partition = (uint16_t)chance(run, RING_PARTITIONS) };
+    uint64_t since_ms = ring->machines.now_ms, needed_ms;
+
+    do
+        order.group = any_group(run);
+    while (order.group == ring->partitions[order.partition].owner);
+    while (!failed(run) && !ring_order(ring, order))
+        wait_narrow(run, since_ms, "ordering a move");
+    while (!failed(run) && ring->partitions[order.partition].owner != order.group)
+        wait_narrow(run, since_ms, "a move");
+    needed_ms = ring->groups[order.group].move.copied_bytes / ring->machines.link_bytes_per_ms;
+    if (ring->machines.now_ms - since_ms > needed_ms * 3 / 2 + NARROW_SLACK_MS)
+        RING_FAIL(ring, "a move takes %llu ms, and its link needs %llu",
+                  (unsigned long long)(ring->machines.now_ms - since_ms), (unsigned long long)needed_ms);
+}
+
+static void copy_over_narrow_links(struct run *run)
+{
+    struct ring *ring = &run->ring;
+    uint64_t since_ms = ring->machines.now_ms, copies = ring->machines.copies;
+
+    ring->has_faults = true;
+    ring->calm_ms = UINT64_MAX;
+    while (!failed(run) && !may_lose_node(run))
+        wait_narrow(run, since_ms, "completing all groups");
+    if (!failed(run))
+        replace_disk(run, ring_node_of(ring_find_leader(ring, PL_META_GROUP)->machine));
+    while (!failed(run) && ring->machines.copies == copies)
+        wait_narrow(run, since_ms, "a copy");
+}
+
+static void transfer_over_narrow_links(struct run *run)
+{
+    fill_with_ballast(run);
+    run->ring.machines.link_bytes_per_ms = 125;
+    if (!failed(run))
+        move_over_narrow_links(run);
+    copy_over_narrow_links(run);
+    run->ring.machines.link_bytes_per_ms = 0;
+}
+
+/* ---- settings ----------------------------------------------------------------------------------------- */
+
 /* Small logs, pages and times, so that all of them turn over within a run. */
 static void draw_settings(struct run *run)
 {
@@ -709,10 +801,10 @@ static void draw_groups(struct run *run, uint64_t seed, uint16_t i)
     struct ring_node *node = &run->ring.nodes[i];
 
     node->has_set_groups = asked != NULL ? strcmp(asked, "default") != 0 : seed % DEFAULT_GROUPS_SEEDS != 0;
-    node->has_set_groups |= run->ring.is_uneven;
+    node->has_set_groups |= run->ring.is_uneven || run->ring.has_ballast;
     if (run->has_one_group)
         node->groups = 0;
-    else if (run->ring.is_uneven)
+    else if (run->ring.is_uneven || run->ring.has_ballast)
         node->groups = 1;
     else if (node->has_set_groups)
         node->groups = i <= 2 || chance(run, count) < 2;
@@ -743,11 +835,13 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
         draw_many_commits(run);
     else if (variant == RING_UNEVEN)
         draw_uneven(run);
+    else if (variant == RING_NARROW)
+        draw_narrow(run);
     else if (chance(run, 16) == 0 && !machines->needs_admission)
         draw_calm(run);
     else
         draw_faults(run);
-    if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0 &&
+    if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0 && variant != RING_NARROW &&
         (variant != RING_UNEVEN || run->aimed > 0))
         run->pair_cuts = 50 + (uint32_t)chance(run, 200);
     if (variant == RING_PLAIN && run->ring.events[RING_CALM] == 0 && chance(run, 4) == 0)
@@ -786,6 +880,8 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
     begin(run, seed, variant, folder);
     if (variant == RING_UNEVEN)
         spread_and_slow_down(run);
+    if (variant == RING_NARROW)
+        transfer_over_narrow_links(run);
     while (has_faults(run) && !failed(run))
         pass_ms(run);
     ring_copies_end(&run->ring);

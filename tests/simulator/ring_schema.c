@@ -115,6 +115,8 @@ static const struct ring_schema_change *choose(struct ring *ring, const struct p
         return NULL;
     if (pl_tables_find(tables, pl_str(RING_SCRATCH_TABLE)) == NULL)
         return &changes[CHANGES - 1];
+    if (ring->has_ballast)
+        return NULL;
     if (ring_chance(ring, 3) == 0)
         return &changes[accounts->index_count == changes[ADD_INDEX].index_count ? DROP_INDEX : ADD_INDEX];
     return &changes[OTHERS + ring_chance(ring, CHANGES - 1 - OTHERS)];

@@ -10,9 +10,10 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [--archive | --coverage | --uneven | --large] [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive | --coverage | --narrow | --uneven | --large] [COUNT [FIRST_SEED]]
  *
  * With --archive every seed has an archiver, and otherwise some run a second time with one.
+ * With --narrow a partition moves and a replica is copied over links of limited rate.
  * With --uneven every seed has uneven speeds and tellers that interfere with each other.
  * With --large some commits of every seed have up to 10,000 writes.
  * --coverage also has many commits, and ends when pointers and own items have met each kind of fault. It fails if COUNT is too small.
@@ -86,6 +87,7 @@ int main(int argc, char **argv)
 {
     static const char *const flags[] = { [RING_WITH_ARCHIVE] = "--archive",
                                          [RING_MANY_COMMITS] = "--coverage",
+                                         [RING_NARROW] = "--narrow",
                                          [RING_UNEVEN] = "--uneven",
                                          [RING_LARGE] = "--large" };
 

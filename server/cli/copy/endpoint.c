@@ -9,7 +9,7 @@
 
 enum {
     RESPONSE_BYTES_MAX = 32 << 20,
-    TIMEOUT_MS = 60000,
+    STALL_S = 60,
     OUTAGE_MS = 10 * 60000,
     PAUSE_MS_MAX = 4000,
     SILENT_RETRIES = 5,
@@ -237,7 +237,7 @@ static int sign_and_send(struct pl_copy_client *client, struct pl_reason *why)
     struct pl_http_client_request request = { .method = "POST",
                                               .url = pl_str(endpoint->url),
                                               .body = pl_buf_view(&client->request),
-                                              .timeout_ms = TIMEOUT_MS };
+                                              .stall_timeout_s = STALL_S };
     struct pl_buf fields = { 0 };
     char target[64];
     int rc;

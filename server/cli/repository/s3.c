@@ -13,10 +13,6 @@
 /* PutObject, GetObject, DeleteObject and ListObjectsV2, each with the check that its reply comes from the bucket. */
 
 enum {
-    TIMEOUT_MS = 20000,
-    DOWNLOAD_TIMEOUT_MS = 3600000, /* a restore's threads share the link */
-    DOWNLOAD_STALL_S = 30,
-    UPLOAD_BYTES_PER_MS = 50, /* the slowest link that gets enough time */
     KEY_MAX = 1024,
     TOKEN_MAX = 4096,
     MD5_HEX_LEN = BASE16_ENCODE_LENGTH(MD5_DIGEST_SIZE),
@@ -91,7 +87,7 @@ static int refuse_reply(const struct pl_http_client *http, struct pl_reason *why
 static int check_upload(struct pl_s3_client *client, const struct pl_s3_call *call, struct pl_reason *why)
 {
     const struct pl_http_client *http = &client->http;
-    struct pl_s3_call read_back = { "GET", call->name, "", .timeout_ms = call->timeout_ms };
+    struct pl_s3_call read_back = { "GET", call->name, "" };
     struct pl_repository *repository = &pl_container_of(client, struct s3, client)->repository;
     struct pl_bytes expiration = pl_aws_reply_header(http, "x-amz-expiration");
     int rc;
@@ -113,14 +109,7 @@ static int create(struct pl_repository *repository, const char *name, struct pl_
 {
     uint8_t md5[MD5_DIGEST_SIZE];
     char content_md5[BASE64_ENCODE_RAW_LENGTH(MD5_DIGEST_SIZE) + 1] = "";
-    struct pl_s3_call call = { "PUT",
-                               name,
-                               "",
-                               bytes,
-                               content_md5,
-                               .timeout_ms = TIMEOUT_MS + (uint32_t)(bytes.len / UPLOAD_BYTES_PER_MS),
-                               .check = check_upload,
-                               .state = md5 };
+    struct pl_s3_call call = { "PUT", name, "", bytes, content_md5, .check = check_upload, .state = md5 };
 
     compute_md5(bytes, md5);
     base64_encode_raw(content_md5, sizeof md5, md5);
@@ -159,12 +148,7 @@ static int check_download(struct pl_s3_client *client, const struct pl_s3_call *
 static int get(struct pl_repository *repository, const char *name, struct pl_buf *out, struct pl_reason *why)
 {
     struct pl_s3_client *client = client_of(repository);
-    struct pl_s3_call call = { "GET",
-                               name,
-                               "",
-                               .timeout_ms = DOWNLOAD_TIMEOUT_MS,
-                               .stall_timeout_s = DOWNLOAD_STALL_S,
-                               .check = check_download };
+    struct pl_s3_call call = { "GET", name, "", .check = check_download };
     int rc = pl_s3_client_perform(client, &call, why);
 
     if (rc != 0)
@@ -183,7 +167,7 @@ static int check_removal(struct pl_s3_client *client, const struct pl_s3_call *c
 
 static int remove_object(struct pl_repository *repository, const char *name, struct pl_reason *why)
 {
-    struct pl_s3_call call = { "DELETE", name, "", .timeout_ms = TIMEOUT_MS, .check = check_removal };
+    struct pl_s3_call call = { "DELETE", name, "", .check = check_removal };
 
     return pl_s3_client_perform(client_of(repository), &call, why);
 }
@@ -235,7 +219,7 @@ static int check_page(struct pl_s3_client *client, const struct pl_s3_call *call
 static int request_page(struct pl_s3_client *client, const char *folder, char token[TOKEN_MAX],
                         struct pl_reason *why)
 {
-    struct pl_s3_call call = { "GET", .timeout_ms = TIMEOUT_MS, .check = check_page, .state = token };
+    struct pl_s3_call call = { "GET", .check = check_page, .state = token };
     struct pl_buf query = { 0 };
     int rc;
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 enum { PAUSE_MS_MAX = 8000, NOTE_INTERVAL_MS = 60000, KMS_KEY_MAX = 2048 };
+enum { STALL_S = 30, STALL_DOUBLINGS_MAX = 5 }; /* a request may take any time while it makes progress */
 
 /* What the callbacks of one request share. */
 struct attempt {
@@ -179,8 +180,8 @@ int pl_s3_client_send(struct pl_s3_client *s3, const struct pl_s3_call *call, st
 {
     struct pl_http_client_request request = { .method = call->method,
                                               .body = call->body,
-                                              .timeout_ms = call->timeout_ms,
-                                              .stall_timeout_s = call->stall_timeout_s };
+                                              .stall_timeout_s =
+                                                  STALL_S << (call->body.len > 0 ? s3->stall_doublings : 0) };
     struct pl_buf path = { 0 }, url = { 0 }, fields = { 0 };
     int rc = PL_ENOMEM;
 
@@ -223,14 +224,30 @@ static int read_failure(const struct pl_s3_client *s3, const struct pl_s3_call *
     return rc;
 }
 
+/* A proxy can hide the progress of an upload for any time, so the next one gets longer. Other failures come at once. */
+static void note_stall(const struct attempt *attempt, const struct pl_reason *failure)
+{
+    struct pl_s3_client *s3 = attempt->s3;
+
+    if (attempt->call->body.len > 0 && !s3->http.was_not_sent)
+        s3->stall_doublings += s3->stall_doublings < STALL_DOUBLINGS_MAX;
+    if (s3->options.note != NULL && pl_aws_client_may_report(&s3->aws, NOTE_INTERVAL_MS))
+        s3->options.note("a request to %s has stalled: %s", s3->endpoint.host,
+                         pl_reason_text(failure, PL_EIO));
+}
+
 static int send_once(void *state, struct pl_reason *why)
 {
     const struct attempt *attempt = state;
     struct pl_s3_client *s3 = attempt->s3;
     int rc = pl_s3_client_send(s3, attempt->call, why);
 
+    if (s3->http.has_timed_out)
+        note_stall(attempt, why);
     if (rc != 0)
         return rc;
+    if (attempt->call->body.len > 0)
+        s3->stall_doublings = 0;
     rc = s3->http.status / 100 == 2 ? attempt->call->check(s3, attempt->call, why)
                                     : read_failure(s3, attempt->call, why);
     if (rc == PL_EIO && s3->http.status >= 400)

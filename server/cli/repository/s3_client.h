@@ -14,6 +14,7 @@ struct pl_s3_client {
     struct pl_aws_endpoint endpoint;
     struct pl_aws_client aws;
     struct pl_http_client http; /* has the last reply */
+    unsigned stall_doublings;   /* after uploads that have timed out, since the last one that has not */
 };
 
 struct pl_s3_call {
@@ -21,8 +22,7 @@ struct pl_s3_call {
     const char *name;  /* NULL: the bucket itself */
     const char *query; /* escaped and sorted */
     struct pl_bytes body;
-    const char *content_md5;              /* in Base64; NULL: this is no upload */
-    uint32_t timeout_ms, stall_timeout_s; /* as in pl_http_client_request */
+    const char *content_md5; /* in Base64; NULL: this is no upload */
 
     /** Called after a status of 2xx, which a proxy's maintenance page can have too. PL_EIO leads to a retry. */
     int (*check)(struct pl_s3_client *client, const struct pl_s3_call *call, struct pl_reason *why);

@@ -3,7 +3,9 @@
 
 #include "model/wire.h"
 
-enum { REPEAT_MS = 1000 };
+#include <sys/param.h>
+
+enum { REPEAT_MS = 1000, SLOW_BYTES_PER_MS = 10 };
 
 void pl_gossip_init(struct pl_gossip *gossip, const struct pl_logger *logger)
 {
@@ -137,6 +139,13 @@ static bool lacks_tables(const struct pl_ring_status *status, const struct pl_ta
     return !status->has_replica && status->tables_digest != pl_wire_tables_digest(tables);
 }
 
+/* It may still be on its way over a slow link. So the pause doubles, until it is as long as such a link would need. */
+static void pause_after_tables(struct pl_gossip *gossip, uint64_t now_ms, size_t bytes, bool is_repeat)
+{
+    gossip->pause_ms = is_repeat ? MIN(2 * gossip->pause_ms + REPEAT_MS, bytes / SLOW_BYTES_PER_MS) : 0;
+    gossip->repeat_ms = now_ms + gossip->pause_ms;
+}
+
 /* A catalog may be large, so the same one is not sent with every tick. */
 static void spread_tables(struct pl_gossip *gossip, struct pl_node *node, struct pl_peers *peers,
                           const struct pl_roster *roster, bool may_repeat)
@@ -144,11 +153,14 @@ static void spread_tables(struct pl_gossip *gossip, struct pl_node *node, struct
     struct pl_tables *tables =
         pl_node_catalog_version(node) != 0 ? pl_node_copied_tables(node) : pl_node_tables(node);
     uint64_t digest = pl_wire_tables_digest(tables) + tables->catalog_version;
+    bool is_repeat = digest == gossip->sent_digest, is_lacked = false;
     struct pl_buf bytes = { 0 };
 
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++) {
-        if (to->status.ring.version == 0 || !lacks_tables(&to->status.ring, tables) ||
-            (digest == gossip->sent_digest && !may_repeat))
+        if (to->status.ring.version == 0 || !lacks_tables(&to->status.ring, tables))
+            continue;
+        is_lacked = is_lacked || to->connected;
+        if (is_repeat && (!may_repeat || roster->now_ms < gossip->repeat_ms))
             continue;
         if (bytes.len == 0) {
             pl_fields_put(&bytes, tables->catalog_version, 8);
@@ -157,6 +169,8 @@ static void spread_tables(struct pl_gossip *gossip, struct pl_node *node, struct
         if (pl_buf_status(&bytes) == 0)
             (void)pl_peers_post(peers, to->node, PL_FRAME_TABLES, 0, pl_buf_view(&bytes));
     }
+    if (bytes.len > 0 || !is_lacked)
+        pause_after_tables(gossip, roster->now_ms, bytes.len, is_repeat && is_lacked);
     gossip->sent_digest = digest;
     pl_buf_deinit(&bytes);
     pl_tables_unref(tables);

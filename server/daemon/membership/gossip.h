@@ -19,8 +19,9 @@ struct pl_gossip {
     pthread_mutex_t lock;       /* of the next two */
     struct pl_buf ring, tables; /* received, and not taken yet */
     uint64_t sent_ms, sent_digest;
-    struct pl_reason failure; /* as last logged */
-    bool lacks_ring;          /* the newest metadata that has come could not be stored */
+    uint64_t pause_ms, repeat_ms; /* the same tables are not sent again before the second */
+    struct pl_reason failure;     /* as last logged */
+    bool lacks_ring;              /* the newest metadata that has come could not be stored */
 };
 
 /** `gossip` is zeroed. */

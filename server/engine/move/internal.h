@@ -28,6 +28,12 @@ int pl_mover_seek(struct pl_snapshot *snapshot, uint16_t partition, const struct
 uint64_t pl_mover_add_counts(struct pl_counters *counters, uint16_t partition, int sign,
                              struct pl_buf *change);
 
+/** Forget what the target knows of its links. */
+void pl_move_target_reset(struct pl_mover *mover);
+
+/** True if `bytes` are an answer that continues where the target stands. `out` has views of them. */
+bool pl_move_target_awaits(const struct pl_mover *mover, struct pl_bytes bytes, struct pl_move_answer *out);
+
 int pl_move_source_step(struct pl_mover *mover, struct pl_mover_step *step);
 int pl_move_target_step(struct pl_mover *mover, struct pl_mover_step *step);
 

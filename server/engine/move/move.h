@@ -15,7 +15,7 @@
  *     target   copying ─┬─────────▸ asking ────┘      └▸ complete ─▸ gained ┄┄┄┄┄┄┘
  *                       └▸ aborting ─▸ aborted
  *
- * Each step is a change in the group's log, and the next one waits until that is applied. The target aborts only before it
+ * Each step is a change in the group's log, and the next one waits until that is applied. Only pages are pulled ahead. The target aborts only before it
  * asks for the handoff, so the source never takes a partition back, and two groups never own it at once.
  *
  * This file has what is stored and sent. Numbers are little-endian:

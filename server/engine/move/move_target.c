@@ -6,8 +6,10 @@
 #include "engine/records/change.h"
 #include "engine/records/ownership.h"
 
+#include <sys/param.h>
+
 enum {
-    REPEAT_MS = 500,
+    REPEAT_MS = 500,        /* at least */
     REPEAT_ASKING_MS = 100, /* clients may be waiting */
     POLL_MS = 20,           /* between two pulls that can bring no page */
     CHANGE_BYTES = 4 << 20,
@@ -97,8 +99,6 @@ static int take_answer(struct pl_mover *mover, struct pl_mover_step *step,
 
     mover->partition_bytes = answer->partition_bytes;
     mover->pull_ns = is_urgent ? 0 : step->now_ns + POLL_MS * PL_MS_NS;
-    if (answer->page_bytes > 0)
-        mover->page_ns += answer->page_bytes * UINT64_C(1000000000) / mover->options.bytes_per_second;
     if (next.state == move->state && !next.must_wipe && pl_move_cursor_equal(&next.cursor, &move->cursor))
         return 0;
     rc = append_front(step, answer, move->partition, use, &rest);
@@ -108,22 +108,51 @@ static int take_answer(struct pl_mover *mover, struct pl_mover_step *step,
     return pl_mover_store(mover, step, &next, &change, use);
 }
 
+/* A repeat asks for no page, because the first may still be on its way. */
 static void pull(struct pl_mover *mover, struct pl_mover_step *step)
 {
     const struct pl_move *move = &mover->move;
-    bool is_asking = move->state == PL_MOVE_ASKING;
+    struct pl_pace *pace = &mover->from_source;
     struct pl_move_pull request = { .epoch = move->epoch,
                                     .partition = move->partition,
-                                    .wants_handoff = is_asking && move->cursor.has_pages,
+                                    .wants_handoff = move->state == PL_MOVE_ASKING && move->cursor.has_pages,
                                     .cursor = move->cursor };
 
-    if (is_asking || step->now_ns >= mover->page_ns) {
-        request.page_bytes = mover->options.page_bytes;
-        mover->page_ns = step->now_ns;
-    }
+    if (step->now_ns < mover->pull_ns ||
+        pl_pace_awaits(pace, step->now_ns, request.wants_handoff ? REPEAT_ASKING_MS : REPEAT_MS))
+        return;
+    if (!pl_pace_is_waiting(pace) && (move->state == PL_MOVE_ASKING || pl_pace_is_due(pace, step->now_ns)))
+        request.page_bytes = MIN(pl_pace_page_bytes(pace), pl_pace_page_bytes(&mover->to_followers));
     pl_move_write_pull(&request, mover->options.group, &step->rpc);
     step->rpc_to = move->other;
-    mover->pull_ns = step->now_ns + (request.wants_handoff ? REPEAT_ASKING_MS : REPEAT_MS) * PL_MS_NS;
+    pl_pace_ask(pace, step->now_ns);
+}
+
+bool pl_move_target_awaits(const struct pl_mover *mover, struct pl_bytes bytes, struct pl_move_answer *out)
+{
+    return pl_move_read_answer(bytes, out) && out->epoch == mover->move.epoch &&
+           pl_move_cursor_equal(&out->asked, &mover->move.cursor);
+}
+
+/*
+ * The next page is pulled before this one is committed, which is safe because the source keeps nothing of such a pull. A pull
+ * that asks for the handoff does wait.
+ */
+static int take_and_pull(struct pl_mover *mover, struct pl_mover_step *step,
+                         const struct pl_move_answer *answer)
+{
+    int rc;
+
+    pl_pace_answer(&mover->from_source, mover->answer_ns, answer->effects.len);
+    rc = take_answer(mover, step, answer);
+    if (rc != 0 || answer->page_bytes == 0)
+        return rc;
+    pl_pace_spend(&mover->from_source, step->now_ns, answer->page_bytes);
+    mover->stored_bytes = answer->effects.len;
+    pl_pace_ask(&mover->to_followers, step->now_ns);
+    if (mover->move.state == PL_MOVE_COPYING && pl_pace_is_due(&mover->from_source, step->now_ns))
+        pull(mover, step);
+    return 0;
 }
 
 static int copy(struct pl_mover *mover, struct pl_mover_step *step)
@@ -132,16 +161,24 @@ static int copy(struct pl_mover *mover, struct pl_mover_step *step)
     struct pl_move_answer answer;
     int rc = 0;
 
+    if (pl_pace_is_waiting(&mover->to_followers)) /* there is no step until the last one is applied */
+        pl_pace_answer(&mover->to_followers, step->now_ns, mover->stored_bytes);
     if (!step->has_memory && !mover->move.cursor.has_pages)
         return 0;
     mover->answer = (struct pl_buf){ 0 };
-    if (bytes.len > 0 && !bytes.failed && pl_move_read_answer(pl_buf_view(&bytes), &answer) &&
-        answer.epoch == mover->move.epoch && pl_move_cursor_equal(&answer.asked, &mover->move.cursor))
-        rc = take_answer(mover, step, &answer);
-    else if (step->now_ns >= mover->pull_ns)
+    if (bytes.len > 0 && !bytes.failed && pl_move_target_awaits(mover, pl_buf_view(&bytes), &answer))
+        rc = take_and_pull(mover, step, &answer);
+    else
         pull(mover, step);
     pl_buf_deinit(&bytes);
     return rc;
+}
+
+void pl_move_target_reset(struct pl_mover *mover)
+{
+    mover->from_source = (struct pl_pace){ mover->options.page_bytes, mover->options.bytes_per_second };
+    mover->to_followers = (struct pl_pace){ mover->options.page_bytes };
+    mover->pull_ns = mover->partition_bytes = 0;
 }
 
 /* ---- steps -------------------------------------------------------------------------------------------- */
@@ -154,7 +191,7 @@ static int begin(struct pl_mover *mover, struct pl_mover_step *step)
                             .state = PL_MOVE_COPYING };
     struct pl_buf change = { 0 };
 
-    mover->pull_ns = mover->partition_bytes = 0;
+    pl_move_target_reset(mover);
     return pl_mover_store(mover, step, &next, &change, PL_JOURNAL_SHRINK);
 }
 

@@ -24,6 +24,7 @@ int pl_mover_init(struct pl_mover *mover, const struct pl_mover_options *options
         mover->options.bytes_per_second = BYTES_PER_SECOND;
     if (options->page_bytes == 0)
         mover->options.page_bytes = PAGE_BYTES;
+    pl_move_target_reset(mover);
     return mover->epochs == NULL ? PL_ENOMEM : 0;
 }
 
@@ -43,6 +44,7 @@ int pl_mover_load(struct pl_mover *mover, struct pl_snapshot *snapshot)
         return rc;
     pl_buf_deinit(&mover->answer);
     *mover = (struct pl_mover){ .options = mover->options, .epochs = mover->epochs };
+    pl_move_target_reset(mover);
     for (uint32_t p = 0; p < mover->options.partition_count; p++)
         mover->epochs[p] = pl_ownership_epoch(&ownership, p);
     rc = pl_snapshot_get(snapshot, pl_owner_key(PL_OWNER_MOVE), &record);
@@ -178,14 +180,19 @@ void pl_mover_follow(struct pl_mover *mover, const struct pl_ring_move *planned)
     mover->planned = planned == NULL ? (struct pl_ring_move){ 0 } : *planned;
 }
 
-void pl_mover_hear(struct pl_mover *mover, enum pl_group_rpc_kind kind, uint16_t from, struct pl_bytes bytes)
+void pl_mover_hear(struct pl_mover *mover, enum pl_group_rpc_kind kind, uint16_t from, struct pl_bytes bytes,
+                   uint64_t now_ns)
 {
+    struct pl_move_answer answer;
+
     if (kind == PL_GROUP_RPC_PULL) {
         mover->has_pull =
             pl_move_read_pull(bytes, &mover->pull) && mover->pull.partition < mover->options.partition_count;
         mover->puller = from;
-    } else if (from == mover->move.other && !pl_move_is_over(&mover->move)) {
+    } else if (from == mover->move.other && !pl_move_is_over(&mover->move) && mover->answer.len == 0 &&
+               pl_move_target_awaits(mover, bytes, &answer)) {
         pl_buf_deinit(&mover->answer);
+        mover->answer_ns = now_ns;
         pl_buf_append_bytes(&mover->answer, bytes);
     }
 }

@@ -3,6 +3,7 @@
 #define PL_ENGINE_MOVE_MOVER_H
 
 #include "base/logger.h"
+#include "base/pace.h"
 #include "engine/execute/writer.h"
 #include "engine/move/move.h"
 #include "engine/records/counters.h"
@@ -16,7 +17,7 @@ struct pl_mover_options {
     uint16_t group;
     uint32_t partition_count;
     uint64_t bytes_per_second; /* of pages that it takes; 0: 64 MiB */
-    uint32_t page_bytes;       /* 0: 512 KiB */
+    uint32_t page_bytes;       /* on a fast link; 0: 512 KiB */
     const struct pl_logger *logger;
 };
 
@@ -54,8 +55,12 @@ struct pl_mover {
     uint64_t answered_ns, answered_position; /* in the journal, behind the effects that were sent last */
 
     /* The target's. */
-    struct pl_buf answer;      /* that has come; empty: none */
-    uint64_t pull_ns, page_ns; /* when the next pull, and the next page, are due */
+    struct pl_buf answer; /* that has come; empty: none */
+    uint64_t answer_ns;   /* when it came */
+    uint64_t pull_ns;     /* when the next pull is due, unless one is open */
+    /* A page crosses two links, and the next one crosses the first meanwhile. It must fit both. */
+    struct pl_pace from_source, to_followers;
+    uint64_t stored_bytes; /* of the page that is on its way to the followers */
     uint64_t partition_bytes;
 };
 
@@ -70,7 +75,8 @@ int pl_mover_load(struct pl_mover *mover, struct pl_snapshot *snapshot);
 void pl_mover_follow(struct pl_mover *mover, const struct pl_ring_move *planned);
 
 /** Keep a PULL or an ANSWER, without its head, for the next step. What is malformed is dropped. */
-void pl_mover_hear(struct pl_mover *mover, enum pl_group_rpc_kind kind, uint16_t from, struct pl_bytes bytes);
+void pl_mover_hear(struct pl_mover *mover, enum pl_group_rpc_kind kind, uint16_t from, struct pl_bytes bytes,
+                   uint64_t now_ns);
 
 /** False if a step would do nothing. */
 bool pl_mover_has_work(const struct pl_mover *mover);

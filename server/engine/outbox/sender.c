@@ -491,6 +491,9 @@ void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn,
         queue->advanced_ns = turn->now_ns;
         queue->timeouts = 0;
         queue->timeout_ns = last < queue->sent ? turn->now_ns + TIMEOUT_MS * PL_MS_NS : 0;
+        outbox->has_news = true;
+        if (queue->is_probing && last < queue->sent)
+            return; /* the link is slow, and the rest may be on its way. Only an answer without progress shows a loss */
     }
     if (queue->is_probing || queue->sent < queue->acknowledged)
         queue->sent = queue->acknowledged;

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-enum { ASK_AGAIN_MS = 400, SYNC_MS = 10000, LEADERLESS_MS = 3000 };
+enum { ASK_AGAIN_MS = 400, ASK_DOUBLINGS_MAX = 4, SYNC_MS = 10000, LEADERLESS_MS = 3000 };
 
 /* In its operation's arena. */
 struct wait {
@@ -21,7 +21,8 @@ struct wait {
 };
 
 struct pl_catalog_sync {
-    uint64_t asked_version, asked_ns;
+    uint64_t asked_version, asked_term, asked_ns;
+    uint32_t doublings; /* of the pause, because a large catalog may still be on its way */
 
     /* The meta group's. */
     struct wait *waits; /* oldest first */
@@ -59,9 +60,15 @@ static void ask_for_newest(struct pl_shard *shard, const struct pl_planner_view 
             newest = group;
             version = group->report.catalog_version;
         }
-    if (newest == NULL || (version == sync->asked_version &&
-                           !pl_deadline_passed(pl_shard_now_ns(shard), sync->asked_ns, ASK_AGAIN_MS)))
+    if (newest == NULL ||
+        (version == sync->asked_version && newest->report.term == sync->asked_term &&
+         !pl_deadline_passed(pl_shard_now_ns(shard), sync->asked_ns, ASK_AGAIN_MS << sync->doublings)))
         return;
+    if (version != sync->asked_version || newest->report.term != sync->asked_term)
+        sync->doublings = 0;
+    else
+        sync->doublings += sync->doublings < ASK_DOUBLINGS_MAX;
+    sync->asked_term = newest->report.term;
     sync->asked_version = version;
     sync->asked_ns = pl_shard_now_ns(shard);
     pl_group_rpc_write_head(&rpc, PL_GROUP_RPC_ASK_CATALOG, (uint16_t)shard->options.number);

@@ -190,7 +190,7 @@ static void hear_rpc(struct pl_shard *shard, struct pl_bytes bytes)
     else if (!shard->is_spread)
         return;
     else if (kind == PL_GROUP_RPC_PULL || kind == PL_GROUP_RPC_ANSWER)
-        pl_mover_hear(&shard->rebalance->mover, kind, from, in.rest);
+        pl_mover_hear(&shard->rebalance->mover, kind, from, in.rest, pl_shard_now_ns(shard));
     else if (kind == PL_GROUP_RPC_ASK_CATALOG)
         pl_shard_send_catalog(shard, from);
     else if (kind == PL_GROUP_RPC_CATALOG)

@@ -95,7 +95,7 @@ struct pl_shard_options {
     bool joins;              /* a new directory begins no log, but waits for a copy of its cluster's state */
     uint64_t keep_log_bytes; /* of the journal, for members that lag; 0: 256 MiB */
     uint64_t copy_bytes_per_second;         /* that this node takes; 0: 64 MiB */
-    uint32_t copy_page_bytes;               /* 0: 1 MiB, and half of that in a move */
+    uint32_t copy_page_bytes;               /* see base/pace.h; 0: 1 MiB, and half of that in a move */
     const struct pl_routing_table *routing; /* of a ring; outlives the shard */
     uint64_t run;                           /* differs with each start of the node: see receipts.h */
     /* Until it is set, the shard only listens: it neither stands, votes nor stores entries. NULL: it is set. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/state_receiver.h"
 
-#include "base/deadline.h"
+#include "base/pace.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/checkpoint.h"
@@ -12,19 +12,15 @@
 #include <stdlib.h>
 
 enum {
-    ANSWER_MS = 1000, /* after which a request is lost */
+    ANSWER_MS = 1000, /* at least, until a request is repeated */
     PAGE_BYTES = 1 << 20,
+    BYTES_PER_SECOND = 64 << 20,
 };
-
-#define BYTES_PER_SECOND UINT64_C(67108864)
-#define SECOND_NS        UINT64_C(1000000000)
-#define CATCH_UP_NS      (SECOND_NS / 10)
 
 struct pl_state_receiver {
     struct pl_state_transfer transfer;
     uint64_t start_entry;
-    uint64_t asked_ns; /* 0: no request waits for its answer */
-    uint64_t due_ns;   /* of the next request, which is paced */
+    struct pl_pace pace;
     bool needs_checkpoint;
     bool is_complete_in_checkpoint; /* the checkpoint under way has the complete state */
 };
@@ -142,36 +138,42 @@ static bool has_room(const struct pl_shard *shard)
 }
 
 /* A new leader is asked at once: if it needs this node for its majority, it steps down sooner than a request counts as lost. */
-static bool awaits_answer(const struct pl_shard *shard, uint64_t now)
+static bool may_ask(struct pl_shard *shard, uint64_t now)
 {
-    const struct pl_state_receiver *receiver = shard->receiver;
+    struct pl_pace *pace = &shard->receiver->pace;
 
-    return receiver->asked_ns != 0 && receiver->transfer.asked_term == pl_group_source_term(shard->group) &&
-           !pl_deadline_passed(now, receiver->asked_ns, ANSWER_MS);
+    pace->usual_bytes = (uint32_t)or_default(shard->options.copy_page_bytes, PAGE_BYTES);
+    pace->bytes_per_second = or_default(shard->options.copy_bytes_per_second, BYTES_PER_SECOND);
+    if (shard->receiver->transfer.asked_term != pl_group_source_term(shard->group))
+        pl_pace_restart(pace);
+    return pl_pace_is_due(pace, now) && !pl_pace_awaits(pace, now, ANSWER_MS);
+}
+
+static bool wants_page(const struct pl_shard *shard)
+{
+    return shard->receiver->transfer.has_heads && pl_shard_lacks_records(shard);
 }
 
 uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)
 {
     struct pl_state_receiver *receiver = shard->receiver;
-    struct pl_state_transfer_request ask = { .kind = PL_STATE_TRANSFER_HEADS,
-                                             .bytes = (uint32_t)or_default(shard->options.copy_page_bytes,
-                                                                           PAGE_BYTES) };
+    struct pl_state_transfer_request ask = { .kind = PL_STATE_TRANSFER_HEADS };
     uint64_t now = pl_shard_now_ns(shard);
     uint16_t from;
 
-    if (!shard->member || !pl_shard_is_admitted(shard) || pl_shard_has_failed(shard) ||
-        now < receiver->due_ns || awaits_answer(shard, now))
+    if (!shard->member || !pl_shard_is_admitted(shard) || pl_shard_has_failed(shard))
         return 0;
     from = pl_group_copy_from(shard->group);
-    if (from == 0 && receiver->transfer.has_heads && pl_shard_lacks_records(shard) && has_room(shard)) {
+    if (from == 0 && wants_page(shard) && has_room(shard)) {
         from = pl_group_leader(shard->group);
         ask.kind = PL_STATE_TRANSFER_PAGE;
         ask.after = pl_buf_view(&receiver->transfer.after);
     }
-    if (from == 0)
+    if (from == 0 || !may_ask(shard, now))
         return 0;
+    ask.bytes = pl_pace_is_waiting(&receiver->pace) ? 1 : pl_pace_page_bytes(&receiver->pace);
     pl_state_transfer_write_request(request, &ask);
-    receiver->asked_ns = now;
+    pl_pace_ask(&receiver->pace, now);
     receiver->transfer.asked_term = pl_group_source_term(shard->group);
     return from;
 }
@@ -253,16 +255,13 @@ static int take_page(struct pl_shard *shard, const struct pl_state_transfer_answ
     return 0;
 }
 
-/* From the moment on when the last page was due: what an answer and the driver's ticks take is made up for. */
-static void pace(struct pl_shard *shard, size_t bytes)
+/* Otherwise it answers a repeat of an earlier request. Taking it for the open one would put a second page on the link for good. */
+static bool is_awaited(const struct pl_shard *shard, uint16_t from,
+                       const struct pl_state_transfer_answer *answer)
 {
-    struct pl_state_receiver *receiver = shard->receiver;
-    uint64_t rate = or_default(shard->options.copy_bytes_per_second, BYTES_PER_SECOND);
-    uint64_t now = pl_shard_now_ns(shard), earliest = now - (now < CATCH_UP_NS ? now : CATCH_UP_NS);
-
-    if (receiver->due_ns < earliest)
-        receiver->due_ns = earliest;
-    receiver->due_ns += bytes * SECOND_NS / rate;
+    if (answer->kind == PL_STATE_TRANSFER_HEADS)
+        return pl_group_copy_from(shard->group) == from;
+    return wants_page(shard) && pl_bytes_equal(answer->front, pl_buf_view(&shard->receiver->transfer.after));
 }
 
 int pl_shard_take_copy(struct pl_shard *shard, uint16_t from, struct pl_bytes bytes, struct pl_reason *why)
@@ -278,8 +277,10 @@ int pl_shard_take_copy(struct pl_shard *shard, uint16_t from, struct pl_bytes by
     if (answer.partition_count != shard->partition_count)
         return pl_reason_set(why, PL_EINVALID, "node %u has %u partitions, and this one has %u", from,
                              answer.partition_count, shard->partition_count);
-    shard->receiver->asked_ns = 0;
-    pace(shard, bytes.len);
+    if (is_awaited(shard, from, &answer) && pl_pace_is_waiting(&shard->receiver->pace)) {
+        pl_pace_answer(&shard->receiver->pace, pl_shard_now_ns(shard), bytes.len);
+        pl_pace_spend(&shard->receiver->pace, pl_shard_now_ns(shard), bytes.len);
+    }
     rc =
         answer.kind == PL_STATE_TRANSFER_HEADS ? take_heads(shard, from, &answer) : take_page(shard, &answer);
     pl_shard_heed_group(shard);

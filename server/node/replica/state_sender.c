@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/state_sender.h"
 
+#include "engine/shard/state_receiver.h"
+
 #include <stdlib.h>
 
 enum {
@@ -183,12 +185,14 @@ static void take(struct pl_shard *shard, struct pl_driver_job *job)
     const struct pl_state_sender_options *options = &part->sender->options;
     uint16_t from =
         pl_routing_table_node_of(options->routing, *options->asked) == part->other ? *options->asked : 0;
+    uint64_t before = pl_shard_transfer(shard)->taken_bytes, after;
     int rc = from == 0 ? 0 : pl_shard_take_copy(shard, from, pl_buf_view(&part->bytes), &why);
 
+    after = pl_shard_transfer(shard)->taken_bytes; /* a page that came twice counts once */
     if (rc != 0)
         tell(part, rc, &why);
     else if (!pl_shard_stats(shard).whole)
-        note_taken(part->sender, part->bytes.len, pl_shard_stats(shard).copied_percent);
+        note_taken(part->sender, after > before ? after - before : 0, pl_shard_stats(shard).copied_percent);
     free_part(part);
 }
 

@@ -12,6 +12,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -107,7 +108,7 @@ void pl_http_client_reset(struct pl_http_client *client)
     pl_buf_deinit(&client->headers);
     pl_buf_deinit(&client->body);
     client->status = 0;
-    client->is_untrusted = client->was_not_sent = false;
+    client->is_untrusted = client->was_not_sent = client->has_timed_out = false;
 }
 
 /* This closes the handle's connection, and forgets its host's addresses and its session of TLS. */
@@ -385,10 +386,20 @@ static bool set_proxy(struct pl_http_client *client)
     return SET(client, PROXY, client->proxy) && SET(client, NOPROXY, "");
 }
 
-static bool set_stall_timeout(struct pl_http_client *client, long timeout_s)
+/* Sockets and proxies take the end of a body long before it has crossed a slow link. Meanwhile no progress can be seen. */
+static long stall_timeout_of(const struct pl_http_client_request *request)
 {
-    return timeout_s == 0 || (SET(client, CONNECTTIMEOUT, timeout_s) && SET(client, LOW_SPEED_LIMIT, 1L) &&
-                              SET(client, LOW_SPEED_TIME, timeout_s));
+    enum { BUFFERED_BYTES_MAX = 1000000, SLOW_BYTES_PER_SECOND = 10000 };
+
+    return request->stall_timeout_s +
+           (long)(MIN(request->body.len, BUFFERED_BYTES_MAX) / SLOW_BYTES_PER_SECOND);
+}
+
+static bool set_stall_timeout(struct pl_http_client *client, const struct pl_http_client_request *request)
+{
+    return request->stall_timeout_s == 0 ||
+           (SET(client, CONNECTTIMEOUT, (long)request->stall_timeout_s) && SET(client, LOW_SPEED_LIMIT, 1L) &&
+            SET(client, LOW_SPEED_TIME, stall_timeout_of(request)));
 }
 
 static bool set_callbacks(struct pl_http_client *client)
@@ -429,7 +440,7 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
 
     if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) &&
         set_authorities(client) && set_callbacks(client) && set_proxy(client) &&
-        set_stall_timeout(client, request->stall_timeout_s) && set_request(client, request) &&
+        set_stall_timeout(client, request) && set_request(client, request) &&
         SET(client, PREREQFUNCTION, allow_once) && SET(client, PREREQDATA, &send_count))
         code = curl.easy_perform(client->curl);
     if (send_count > 1)
@@ -438,6 +449,7 @@ static CURLcode transfer(struct pl_http_client *client, const struct pl_http_cli
         code = curl.easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &client->status);
     client->was_not_sent = send_count == 0;
     client->is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
+    client->has_timed_out = code == CURLE_OPERATION_TIMEDOUT;
     curl.slist_free_all(headers);
     return code;
 }
@@ -461,9 +473,9 @@ static int explain(const struct pl_http_client *client, CURLcode code,
 
     switch ((int)code) {
     case CURLE_OPERATION_TIMEDOUT:
-        if (request->stall_timeout_s != 0)
-            return pl_reason_set(why, PL_EIO, "timed out after %u ms, or %u s without progress",
-                                 request->timeout_ms, request->stall_timeout_s);
+        if (request->timeout_ms == 0)
+            return pl_reason_set(why, PL_EIO, "timed out after %ld s without progress",
+                                 client->was_not_sent ? request->stall_timeout_s : stall_timeout_of(request));
         return pl_reason_set(why, PL_EIO, "timed out after %u ms", request->timeout_ms);
     case TOO_LARGE:
     case CURLE_WRITE_ERROR:

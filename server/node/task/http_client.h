@@ -67,17 +67,19 @@ struct pl_http_client {
     long status;           /* 0: there is none */
     bool is_untrusted;     /* the request has failed on a certificate */
     bool was_not_sent;     /* it has failed before any of it was sent */
+    bool has_timed_out;    /* it has failed on a time limit */
     struct pl_buf headers; /* lines of "Name: value", each ending with a line feed */
     struct pl_buf body;
 };
 
 struct pl_http_client_request {
     const char *method;
-    struct pl_bytes url;      /* followed by a NUL */
-    struct pl_bytes body;     /* `data` is NULL if there is no body */
-    uint32_t timeout_ms;      /* for the whole request; at least 1 */
-    uint32_t stall_timeout_s; /* for connecting, and for a transfer that stands still; 0: none */
-    uint32_t idle_ms_max;     /* it does not use a connection that has been idle for longer; 0: no limit */
+    struct pl_bytes url;  /* followed by a NUL */
+    struct pl_bytes body; /* `data` is NULL if there is no body */
+    uint32_t timeout_ms;  /* for the whole request; 0: none, which needs the next field */
+    uint32_t
+        stall_timeout_s; /* for connecting, and for a transfer that stands still; 0: none. A body adds up to 100 s */
+    uint32_t idle_ms_max; /* it does not use a connection that has been idle for longer; 0: no limit */
 };
 
 /** Check the settings when the server starts. Each may be NULL. PL_ECONFIG. */

@@ -107,6 +107,13 @@ describe("a bucket #direct", function()
     expect_latest()
   end)
 
+  it("is sent an upload again that stands still, which the archiver reports #long", function()
+    rule 'kind == "PUT" && commit && tries == 1 && "stall"'
+    at:ask 'PUT Things {"Id":-1}'
+    store:run("archive run", "--once --connect " .. at.server.address, "has stalled")
+    expect_latest()
+  end)
+
   it("is found by AWS_ENDPOINT_URL_S3, unless AWS_ENDPOINT_URL is set", function()
     environment(KEY .. "AWS_ENDPOINT_URL_S3=%s", url)
     lists()

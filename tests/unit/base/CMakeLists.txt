@@ -1,4 +1,5 @@
 pl_unit_test(bytes_test pl_base)
+pl_unit_test(pace_test pl_base)
 pl_unit_test(prometheus_test pl_base)
 pl_unit_test(deadline_test pl_base Threads::Threads)
 pl_unit_test(descriptors_test pl_base)

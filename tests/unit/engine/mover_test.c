@@ -50,7 +50,7 @@ static void answer(uint64_t asked_index, uint64_t index, enum pl_move_result res
     struct pl_buf bytes = { 0 };
 
     pl_move_write_answer(&sent, SOURCE, &bytes);
-    pl_mover_hear(&mover, PL_GROUP_RPC_ANSWER, SOURCE, pl_bytes(bytes.data + 3, bytes.len - 3));
+    pl_mover_hear(&mover, PL_GROUP_RPC_ANSWER, SOURCE, pl_bytes(bytes.data + 3, bytes.len - 3), MS);
     pl_buf_deinit(&bytes);
     take_step();
 }
@@ -106,7 +106,7 @@ static void ask_for_handoff(uint32_t epoch)
     struct pl_buf bytes = { 0 };
 
     pl_move_write_pull(&pull, SOURCE, &bytes);
-    pl_mover_hear(&mover, PL_GROUP_RPC_PULL, SOURCE, pl_bytes(bytes.data + 3, bytes.len - 3));
+    pl_mover_hear(&mover, PL_GROUP_RPC_PULL, SOURCE, pl_bytes(bytes.data + 3, bytes.len - 3), MS);
     pl_buf_deinit(&bytes);
     take_step();
 }
