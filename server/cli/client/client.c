@@ -314,6 +314,15 @@ int pl_shell_client_send(struct pl_shell_client *client, struct pl_bytes line, s
     return rc;
 }
 
+void pl_shell_client_nudge(struct pl_shell_client *client)
+{
+    if (client->fd < 0)
+        return;
+    if (pl_shell_client_unsent_bytes(client) == 0)
+        pl_buf_append_byte(&client->output, '\n');
+    (void)send_some(client);
+}
+
 /* ---- replies ---------------------------------------------------------------------------------------- */
 
 static const char *find_newline(const struct pl_shell_client *client, size_t from)

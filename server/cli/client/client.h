@@ -63,6 +63,9 @@ int pl_shell_client_queue(struct pl_shell_client *client, struct pl_bytes line, 
 /** How many bytes are queued and not yet sent. */
 size_t pl_shell_client_unsent_bytes(const struct pl_shell_client *client);
 
+/** Send an empty line, which has no reply, if that is possible at once. It reads nothing. */
+void pl_shell_client_nudge(struct pl_shell_client *client);
+
 /**
  * Show the server that we have the secret of an access key, which stays here. 0 also when the server asks for none. On
  * failure, of which PL_EAUTH is the server's verdict, the client is closed.

@@ -12,7 +12,8 @@
 #include <unistd.h>
 #include <zlib.h>
 
-enum { DRAIN_BYTES = 256 << 10 };
+/* While a slow reader of a pipe holds up a write, the database gets no sign of life. */
+enum { DRAIN_BYTES = 256 << 10, PIPE_DRAIN_BYTES = 16 << 10 };
 
 /* The lock tells the file of a running process from one that a killed process has left. */
 static int open_staging(struct pl_output *output, mode_t mode, struct pl_reason *why)
@@ -101,7 +102,9 @@ static int flush(struct pl_output *output, struct pl_reason *why)
 
 int pl_output_drain(struct pl_output *output, struct pl_reason *why)
 {
-    return output->pending.len < DRAIN_BYTES ? pl_buf_status(&output->pending) : flush(output, why);
+    size_t bytes = output->staging[0] != '\0' ? DRAIN_BYTES : PIPE_DRAIN_BYTES;
+
+    return output->pending.len < bytes ? pl_buf_status(&output->pending) : flush(output, why);
 }
 
 static int publish(struct pl_output *output, struct pl_reason *why)

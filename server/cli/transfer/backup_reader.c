@@ -299,12 +299,24 @@ int pl_backup_reader_next_block(struct pl_backup_reader *reader, struct pl_reaso
     return pl_buf_status(&reader->modules) != 0 ? PL_ENOMEM : 1;
 }
 
+/* A slow consumer can need longer for one block than the server waits. A failure shows when the next block is read. */
+static void show_life(struct pl_backup_reader *reader)
+{
+    enum { ALIVE_MS = 1000 };
+
+    if (reader->db == NULL || pl_progress_now_ms() - reader->alive_ms < ALIVE_MS)
+        return;
+    reader->alive_ms = pl_progress_now_ms();
+    pl_shell_client_nudge(&reader->db->client);
+}
+
 int pl_backup_reader_next_item(struct pl_backup_reader *reader, uint64_t table_id, struct pl_item *out,
                                struct pl_reason *why)
 {
     struct pl_record_entry entry;
     struct pl_bytes key, value;
 
+    show_life(reader);
     while (!pl_record_next(&reader->items, &entry)) {
         int rc = 1;
 

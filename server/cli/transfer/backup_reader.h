@@ -51,6 +51,7 @@ struct pl_backup_reader {
     FILE *file;
     const char *folder;
     uint64_t chain, offset;
+    uint64_t alive_ms; /* when the database last got a sign of life */
     struct pl_record_cursor items;
 };
 

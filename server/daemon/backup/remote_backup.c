@@ -124,6 +124,8 @@ static int begin_row(struct pl_rpc_server *server, uint32_t number, const struct
         if (rc == 0)
             rc = pl_node_backup_open(pl_rpc_server_loop(server)->attachment, asked->body, pl_row_source_send,
                                      source, &source->backup);
+        if (rc == PL_EOVERLOAD)
+            pl_reason_set(why, rc, PL_TOO_MANY_BACKUPS);
     }
     if (rc == 0 && (source == NULL || source->number != 0 || row != source->next_row)) {
         rc = PL_ECLOSED;

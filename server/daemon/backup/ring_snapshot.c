@@ -8,6 +8,7 @@
 
 enum {
     PATIENCE_MS = 30000,
+    CROWDED_MS = 2000, /* the parts of failed attempts keep their places for a moment */
     LAST_ATTEMPT_MS = 5000,
     PAUSE_MS = 5,
     PAUSE_MS_MAX = 500,
@@ -340,6 +341,8 @@ static int go_on_in_barrier(struct pl_ring_snapshot *s)
         return rc;
     if (rc == PL_ECORRUPT)
         return rc;
+    if (rc == PL_EOVERLOAD && s->round == PL_PART_PROBE && now_ms(s) - s->begun_ms >= CROWDED_MS)
+        return pl_reason_set(&s->row.why, rc, PL_TOO_MANY_BACKUPS);
     if (now_ms(s) - s->begun_ms >= PATIENCE_MS + (rc < 0 ? 0 : LAST_ATTEMPT_MS))
         return give_up(s);
     if (rc < 0)
@@ -408,6 +411,16 @@ static void ask_next_part(struct pl_ring_snapshot *s)
             ask(part, part == next ? PL_PART_READ : PL_PART_KEEP);
 }
 
+/* A slow client may ask for no row for longer than a node keeps an idle part. */
+static void keep_parts(struct pl_ring_snapshot *s)
+{
+    for (struct part *part = s->parts; part != NULL; part = part->next)
+        if (!part->is_busy && part->rc == 0 && now_ms(s) - part->asked_ms >= KEEP_MS) {
+            ask(part, PL_PART_KEEP);
+            s->loop->touched = true;
+        }
+}
+
 static int go_on_reading(struct pl_ring_snapshot *s)
 {
     int rc = check_answers(s);
@@ -447,8 +460,11 @@ static void advance(uv_timer_t *timer)
     struct pl_ring_snapshot *s = pl_container_of(timer, struct pl_ring_snapshot, timer);
     int rc;
 
-    if (!s->is_asked)
+    if (!s->is_asked) {
+        if (s->round == PL_PART_READ && !s->loop->stopping)
+            keep_parts(s);
         return;
+    }
     s->loop->touched = true;
     if (s->round >= PL_PART_SUMMARY)
         s->row.why.text[0] = '\0';

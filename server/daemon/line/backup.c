@@ -137,6 +137,7 @@ int pl_backup_sender_begin(struct pl_connection *c, struct pl_bytes tag, struct 
         return rc;
     }
     c->backup = sender;
+    c->client.shows_life = true;
     pl_client_hold(&c->client);
     pl_client_mark_dirty(&c->client); /* each flush asks for a row */
     if (loop->role != NULL && sender->backup != NULL && !pl_node_has_newest_state(loop->options.node)) {

@@ -15,6 +15,7 @@
 #include "daemon/loop/tally_report.h"
 #include "daemon/region/region_driver.h"
 #include "engine/execute/prepare.h"
+#include "node/backup/backup.h"
 #include "node/backup/scrub.h"
 #include "node/node_instance.h"
 #include "node/stats.h"
@@ -358,7 +359,9 @@ static int begin_tail(struct pl_line_control *control)
 
 static int begin_backup(struct pl_line_control *control)
 {
-    return pl_backup_sender_begin(control->connection, control->line->tag, control->line->word);
+    int rc = pl_backup_sender_begin(control->connection, control->line->tag, control->line->word);
+
+    return rc == PL_EOVERLOAD ? pl_reason_set(&control->why, rc, PL_TOO_MANY_BACKUPS) : rc;
 }
 
 static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {

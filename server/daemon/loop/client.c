@@ -613,12 +613,24 @@ void pl_client_drain(struct pl_client *c)
     conclude(c);
 }
 
+/* The client's kernel holds megabytes, and acknowledges more only when a large part of them was read. */
+static bool has_shown_life(struct pl_client *c)
+{
+    size_t before = c->unread_bytes;
+
+    c->unread_bytes = c->shows_life ? pl_link_unread(&c->link) : 0;
+    return c->unread_bytes > before;
+}
+
 /* A client that waits for a reply is silent too, so output counts only from the tick that first saw it unsent. */
 static bool is_stalled(struct pl_client *c, uint64_t silent_ms)
 {
     size_t unsent = pl_link_unsent(&c->link);
-    bool reads = unsent < c->unsent_bytes || (unsent > 0 && c->unsent_bytes == 0);
+    bool reads;
 
+    if (unsent > 0)
+        unsent += pl_link_unacknowledged(&c->link);
+    reads = has_shown_life(c) || unsent < c->unsent_bytes || (unsent > 0 && c->unsent_bytes == 0);
     c->unsent_bytes = unsent;
     if (reads)
         c->heard_ms = now_ms(c);

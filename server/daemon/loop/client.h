@@ -39,7 +39,10 @@ struct pl_client {
 
     uint32_t in_flight;  /* requests taken and not released; they hold the connection */
     uint64_t heard_ms;   /* when bytes were last read or written, or a request ended */
-    size_t unsent_bytes; /* at the last tick: when it has become less, the client reads */
+    size_t unsent_bytes; /* at the last tick, with the kernel's: when it has become less, the client reads */
+    size_t unread_bytes; /* in the kernel at the last tick, if it `shows_life` */
+    bool
+        shows_life; /* it has asked for a backup, and may send empty lines while it works on what it has read */
     uint64_t lingers_since_ms;
     uint32_t waiting_calls; /* among its requests in flight */
     uint32_t parked_calls;  /* those of them that do not count towards --max-in-flight */

@@ -9,8 +9,6 @@
 
 #include <stdlib.h>
 
-enum { BACKUPS_MAX = 8 }; /* each takes one of the store's spare readers */
-
 struct pl_node_backup {
     struct pl_node *node;
     struct pl_host *host; /* held, so that its files stay under the snapshot; NULL: the node has no replica */
@@ -123,8 +121,7 @@ int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table,
                                        .done = done,
                                        .state = state };
     pl_buf_append_bytes(&backup->table, table);
-    rc = atomic_fetch_add(&backup->node->backups, 1) < BACKUPS_MAX ? pl_buf_status(&backup->table)
-                                                                   : PL_EOVERLOAD;
+    rc = pl_node_backup_admit(&backup->node->backups, table) ? pl_buf_status(&backup->table) : PL_EOVERLOAD;
     if (rc != 0) {
         pl_node_backup_close(backup);
         return rc;

@@ -24,6 +24,17 @@ struct pl_node_backup_row {
 /** Called on the attachment's thread. `row` is good until the next read, or the close. */
 typedef void (*pl_node_backup_fn)(void *state, const struct pl_node_backup_row *row);
 
+/**
+ * Count one more snapshot of a replica in `*count`, from which the caller subtracts it later, also after false. Each takes one of
+ * the store's spare readers. Exports can take eight, and a ninth is kept for a backup or a check of the whole database.
+ */
+static inline bool pl_node_backup_admit(atomic_uint *count, struct pl_bytes table)
+{
+    return atomic_fetch_add(count, 1) < 8U + (table.len == 0);
+}
+
+#define PL_TOO_MANY_BACKUPS "eight other exports or backups are running: try again when one has ended"
+
 /** `table` is copied; empty: everything. PL_EOVERLOAD: too many backups are under way. */
 int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table, pl_node_backup_fn done,
                         void *state, struct pl_node_backup **out);

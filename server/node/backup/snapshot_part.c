@@ -9,10 +9,9 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
-enum { PARTS_MAX = 4 }; /* of one replica: each takes one of the store's spare readers */
-
 struct pl_snapshot_part {
     struct pl_host *host; /* held */
+    atomic_uint *count;   /* of its replica's snapshots */
     struct pl_attachment *attachment;
     bool is_check, has_lag;
     struct pl_buf table;
@@ -208,7 +207,9 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
                                        .barrier.ready = ready };
     sem_init(&part->visited, 0, 0);
     pl_buf_append_bytes(&part->table, options->table);
-    rc = atomic_fetch_add(&host->snapshot_parts, 1) < PARTS_MAX ? pl_buf_status(&part->table) : PL_EOVERLOAD;
+    part->count =
+        options->group == PL_META_GROUP ? &pl_attachment_node(attachment)->backups : &host->snapshot_parts;
+    rc = pl_node_backup_admit(part->count, options->table) ? pl_buf_status(&part->table) : PL_EOVERLOAD;
     if (rc != 0) {
         pl_snapshot_part_close(part);
         return rc;
@@ -240,10 +241,12 @@ static void unblock_and_free(struct pl_shard *shard, struct pl_driver_job *job)
 void pl_snapshot_part_close(struct pl_snapshot_part *part)
 {
     struct pl_host *host;
+    atomic_uint *count;
 
     if (part == NULL)
         return;
     host = part->host;
+    count = part->count;
     pl_backup_close(part->backup);
     pl_verification_deinit(&part->verification);
     part->visit.body = unblock_and_free;
@@ -251,6 +254,6 @@ void pl_snapshot_part_close(struct pl_snapshot_part *part)
         pl_driver_run(host->replica->driver, &part->visit);
     else
         free_part(part);
-    atomic_fetch_sub(&host->snapshot_parts, 1);
+    atomic_fetch_sub(count, 1);
     pl_host_release(host);
 }

@@ -5,8 +5,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -334,6 +336,23 @@ size_t pl_link_unsent(const struct pl_link *link)
 {
     return link->out.len + link->encrypted.len +
            uv_stream_get_write_queue_size((const uv_stream_t *)&link->tcp);
+}
+
+static size_t queue_length(const struct pl_link *link, unsigned long queue)
+{
+    int bytes = 0;
+
+    return ioctl(pl_link_socket(link), queue, &bytes) == 0 ? (size_t)bytes : 0;
+}
+
+size_t pl_link_unacknowledged(const struct pl_link *link)
+{
+    return queue_length(link, SIOCOUTQ);
+}
+
+size_t pl_link_unread(const struct pl_link *link)
+{
+    return queue_length(link, SIOCINQ);
 }
 
 /* --- the other end --- */

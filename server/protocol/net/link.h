@@ -112,7 +112,11 @@ void pl_link_remote(const struct pl_link *link, struct pl_remote *out);
 /** Bytes gathered and not yet taken by the kernel. */
 size_t pl_link_unsent(const struct pl_link *link);
 
-/** The memory that those bytes take: a buffer stays until all of it is sent. */
+/** What the kernel holds: bytes that the other side has not acknowledged, and received ones that were not read. System calls. */
+size_t pl_link_unacknowledged(const struct pl_link *link);
+size_t pl_link_unread(const struct pl_link *link);
+
+/** The memory that the unsent bytes take: a buffer stays until all of it is sent. */
 static inline size_t pl_link_held_bytes(const struct pl_link *link)
 {
     return link->out.len + link->sending.len + link->encrypted.len;

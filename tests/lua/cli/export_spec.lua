@@ -238,6 +238,16 @@ describe("perilune export", function()
     end
   end)
 
+  it("is not closed as stalled while its reader is slow but steady", function()
+    local slow = workbench.open("--stall-timeout", "4")
+    finally(function() slow:close() end)
+    slow:ask 'CREATE Slow {"partition_key":"Id:N"}'
+    slow:write_rows("rows", 1500, ("v"):rep(10000))
+    slow:run "perilune import $AT Slow rows"
+    slow:run [[perilune export $AT Slow | { for _ in $(seq 40); do head -c 8192; sleep 0.25; done; cat; } |
+      sort | cmp - <(sort rows)]]
+  end)
+
   it("fails when the server is killed under it", function()
     at:write_rows("more", 6000, ("v"):rep(10000))
     at:run "perilune import $AT Big more"

@@ -111,6 +111,30 @@ describe("a ring with several groups", function()
     ring.close()
   end)
 
+  it("is backed up and checked beside eight exports, and refuses a ninth", function()
+    found(3)
+    spread_over(3)
+    must("n1", 'CREATE Large {"partition_key":"Id:N"}')
+    local loader <close> = line_client.connect(nodes.n1.address)
+    for id = 1, 40 do
+      cluster.wait_until("an item is put", function()
+        return loader:ask('PUT Large {"Id":%d,"Text":"%s"}', id, ("x"):rep(300000)):find "^OK"
+      end)
+    end
+    local exports = {}
+    finally(function() for _, export in ipairs(exports) do export:close() end end)
+    for i = 1, 8 do
+      exports[i] = assert(require("socket").connect(nodes.n1.address:match "(.*):(.*)"))
+      exports[i]:send "BACKUP Large\n"
+      assert.matches("^ROW", (exports[i]:receive()))
+    end
+    local said, code = server.run("export", "--connect", nodes.n2.address, "Things", "-")
+    assert.are.equal(1, code, said)
+    says(said, "eight other exports or backups are running")
+    run("backup", folder .. "/backup", "--connect", nodes.n2.address)
+    assert.is_true(cluster.ask("n3", "CHECK").ok)
+  end)
+
   it("is backed up, exported and checked under load while partitions move #threads", function()
     found(3)
     spread_over(3)
