@@ -4,6 +4,8 @@
 //   OPEN                      the port of a new link, on 127.0.0.1
 //   TARGET port target        the link leads to that port of 127.0.0.1
 //   DELAY port ms             in each direction
+//   RATE port bytes           a second, which all its connections share in each direction. 0: there is no limit
+//   CARRIED port              the bytes that have passed, in both directions
 //   STATE port up|cut|mute    cut: connections are reset. mute: they stay open, and nothing arrives
 //   HOLD port text            lines with this text are held back, while others pass
 //   HELD port                 how many lines are held
@@ -13,7 +15,7 @@ import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
 
 /** @typedef {import("node:net").Socket} Socket */
-/** @typedef {{ target: number, delayMs: number, state: string, sockets: Set<Socket>, holds: string, held: (() => void)[] }} Link */
+/** @typedef {{ target: number, delayMs: number, rate: number, freeMs: number[], carried: number, state: string, sockets: Set<Socket>, holds: string, held: (() => void)[] }} Link */
 
 const WINDOW_BYTES = 8 << 20; // on the way in one direction, like a TCP window
 
@@ -37,12 +39,12 @@ function writeOrHold(link, to, bytes) {
   }
 }
 
-/** @param {Link} link @param {Socket} from @param {Socket} to */
-function pass(link, from, to) {
+/** @param {Link} link @param {Socket} from @param {Socket} to @param {number} way */
+function pass(link, from, to, way) {
   /** @type {{ dueMs: number, bytes: Buffer }[]} */
   const queue = [];
   let queuedBytes = 0;
-  const flow = () => queuedBytes + to.writableLength < WINDOW_BYTES ? from.resume() : from.pause();
+  const flow = () => queuedBytes + to.writableLength < (link.rate > 0 ? link.rate / 4 : WINDOW_BYTES) ? from.resume() : from.pause();
   const deliver = () => {
     to.cork();
     while (queue.length > 0 && queue[0].dueMs <= performance.now()) {
@@ -58,7 +60,9 @@ function pass(link, from, to) {
   link.sockets.add(from.setNoDelay(true));
   from.on("data", (bytes) => {
     queuedBytes += bytes.length;
-    if (queue.push({ dueMs: performance.now() + link.delayMs, bytes }) === 1) deliver();
+    link.carried += bytes.length;
+    link.freeMs[way] = link.rate > 0 ? Math.max(link.freeMs[way], performance.now()) + 1000 * bytes.length / link.rate : performance.now();
+    if (queue.push({ dueMs: link.freeMs[way] + link.delayMs, bytes }) === 1) deliver();
     flow();
   });
   to.on("drain", flow);
@@ -71,12 +75,12 @@ function pass(link, from, to) {
 
 async function open() {
   /** @type {Link} */
-  const link = { target: 0, delayMs: 0, state: "up", sockets: new Set(), holds: "", held: [] };
+  const link = { target: 0, delayMs: 0, rate: 0, freeMs: [0, 0], carried: 0, state: "up", sockets: new Set(), holds: "", held: [] };
   const port = await listen(createServer((from) => {
     if (link.state === "cut" || link.target === 0) return from.destroy();
     const to = connect(link.target, "127.0.0.1");
-    pass(link, from, to);
-    pass(link, to, from);
+    pass(link, from, to, 0);
+    pass(link, to, from, 1);
   }));
   links.set(port, link);
   return port;
@@ -88,8 +92,10 @@ async function obey([command, port, ...rest]) {
   const link = links.get(Number(port)), value = rest.join(" ");
   if (!link) throw new Error(`there is no link ${port}`);
   if (command === "HELD") return link.held.length;
+  if (command === "CARRIED") return link.carried;
   if (command === "TARGET") link.target = Number(value);
   else if (command === "DELAY") link.delayMs = Number(value);
+  else if (command === "RATE") link.rate = Number(value);
   else if (command === "HOLD") link.holds = value;
   else if (command === "DELIVER" || command === "RELEASE") {
     if (command === "RELEASE") link.holds = "";

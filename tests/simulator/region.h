@@ -44,6 +44,8 @@ enum {
     X(WAITS, "waits that an old copy has failed")                                                            \
     X(TWINS, "copies beside their original")                                                                 \
     X(MERGES, "changes of different settings at the same time")                                              \
+    X(NARROW, "backlogs on a link of limited rate")                                                          \
+    X(RESTS, "idle times")                                                                                   \
     X(SCHEMA_CHANGES, "schema changes")                                                                      \
     X(VERIFIED, "verified pages")                                                                            \
     X(CRASHES, "crashes")                                                                                    \
@@ -127,6 +129,11 @@ struct region_world {
     uint64_t random, now_ms;
     struct pl_regions_limits limits;
     uint32_t delay_ms, loss, doubled, late; /* the last three of 1000 messages */
+    uint32_t bytes_per_ms;                  /* of each link; 0: there is no limit */
+    uint64_t link_free_ms[REGION_COUNT]
+                         [REGION_COUNT]; /* when all replies to a region from another have crossed it */
+    uint64_t carried_bytes;              /* by all links, without HELLO */
+    uint32_t padding_bytes;              /* of the items that are written now */
     struct region_trip *trips;
     struct region_exchange *exchanges;
 

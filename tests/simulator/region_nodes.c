@@ -3,7 +3,9 @@
 
 #include "engine/region/notes.h"
 
-enum { TICK_MS = 10, POLL_MS = 20, GIVE_UP_MS = 1500, LATE_MS = 1200 };
+#include <sys/param.h>
+
+enum { TICK_MS = 10, POLL_MS = 20, GIVE_UP_MS = 1500, LATE_MS = 1200, QUEUED_MS_MAX = 2000 };
 
 /* A request to a node, and its reply. */
 struct region_exchange {
@@ -233,7 +235,8 @@ static bool must_hold(struct region_trip *trip)
         !result.is_at_end || result.row_count > 0 || pl_region_request_read(&trip->op, &request) != 0)
         return false;
     trip->held_ms = trip->region->world->now_ms;
-    trip->hold_until_ms = trip->begun_ms + request.wait_ms;
+    trip->hold_until_ms = trip->begun_ms + (result.to != request.after ? MIN(request.wait_ms, REGION_HELLO_MS)
+                                                                       : request.wait_ms);
     return trip->held_ms < trip->hold_until_ms;
 }
 
@@ -335,6 +338,23 @@ static void move_trips(struct region_world *world)
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
 
+/* Requests are small, so only replies queue. A HELLO has a connection of its own. */
+static void occupy_link(struct region_exchange *exchange)
+{
+    struct region_world *world = exchange->to->world;
+    uint64_t *free_ms =
+        &world->link_free_ms[exchange->from->region - world->regions][exchange->to - world->regions];
+
+    if (pl_bytes_has_prefix(pl_buf_view(&exchange->request), pl_str("HELLO")))
+        return;
+    world->carried_bytes += exchange->state == RETURNS ? exchange->reply.len : exchange->request.len;
+    if (world->bytes_per_ms == 0 || exchange->state != RETURNS)
+        return;
+    exchange->due_ms = *free_ms = MAX(*free_ms, world->now_ms) + exchange->reply.len / world->bytes_per_ms;
+    if (*free_ms > world->now_ms + QUEUED_MS_MAX)
+        REGION_FAIL(world, "a link is full for %llu ms", (unsigned long long)(*free_ms - world->now_ms));
+}
+
 static void travel(struct region_exchange *exchange)
 {
     struct region_world *world = exchange->to->world;
@@ -342,6 +362,7 @@ static void travel(struct region_exchange *exchange)
     exchange->due_ms = world->now_ms + 1;
     if (exchange->from == NULL || exchange->is_for_all)
         return;
+    occupy_link(exchange);
     exchange->due_ms += region_chance(world, world->delay_ms + 1);
     if (region_chance(world, 1000) < world->late)
         exchange->due_ms += region_chance(world, LATE_MS);

@@ -529,6 +529,53 @@ static void change_two_settings(struct run *run, struct region *region)
     world->events[REGION_MERGES]++;
 }
 
+/* Each item takes the link for 0.8 s. None may cross it twice. */
+static void write_over_narrow_links(struct run *run, struct region *region)
+{
+    enum { ITEMS = REGION_KEYS - REGION_MERGED_KEYS, ITEM_BYTES = 75000, OTHER_BYTES = 150000 };
+    struct region_world *world = &run->world;
+    uint64_t before = world->carried_bytes;
+
+    if (world->count > 2 || world->limits.memory_bytes != 0)
+        return;
+    world->bytes_per_ms = 125;
+    world->padding_bytes = ITEM_BYTES;
+    for (int key = REGION_MERGED_KEYS; key < REGION_KEYS; key++)
+        write_key(region, (uint8_t)key, PUT);
+    pass_some_ms(run, REGION_HELLO_MS);
+    world->padding_bytes = 0;
+    settle(run);
+    if (world->carried_bytes - before > ITEMS * ITEM_BYTES * 4 / 3 + OTHER_BYTES)
+        REGION_FAIL(world, "the link has carried %llu bytes",
+                    (unsigned long long)(world->carried_bytes - before));
+    world->events[REGION_NARROW]++;
+}
+
+/* In this time each table may have one SYNC and one NEWS on each link. A write must then still arrive at once. */
+static void rest(struct run *run, struct region *region)
+{
+    enum { PERIODS = 20, LINK_BYTES = 2000 };
+    struct region_world *world = &run->world;
+    struct pl_timestamp at = world->regions->keys[REGION_MERGED_KEYS].at;
+    uint64_t before;
+
+    for (const struct region *each = world->regions; each < world->regions + world->count; each++)
+        if (each->ring.machines.count > 1 || world->steps_clocks)
+            return;
+    pass_some_ms(run, PERIODS * REGION_HELLO_MS);
+    before = world->carried_bytes;
+    pass_some_ms(run, PERIODS * REGION_HELLO_MS);
+    if (world->carried_bytes - before > (uint64_t)world->count * (world->count - 1) * LINK_BYTES)
+        REGION_FAIL(world, "an idle table has sent %llu bytes",
+                    (unsigned long long)(world->carried_bytes - before));
+    write_key(region, REGION_MERGED_KEYS, PUT);
+    pass_some_ms(run, 2 * REGION_HELLO_MS);
+    if (pl_timestamp_compare(world->regions->keys[REGION_MERGED_KEYS].at, at) == 0 &&
+        pl_timestamp_compare(region->keys[REGION_MERGED_KEYS].at, at) != 0)
+        REGION_FAIL(world, "a write to an idle table does not arrive");
+    world->events[REGION_RESTS]++;
+}
+
 /* ---- the run ------------------------------------------------------------------------------------------ */
 
 /* With `original`, it gets that region's name and partitions. */
@@ -663,6 +710,10 @@ static void run_last_act(struct run *run, struct region *last, const char *folde
         change_two_settings(run, last);
     else if (act == 3 && run->world.count < REGION_COUNT)
         run_twin(run, last, folder);
+    else if (act == 4 || act == 5)
+        write_over_narrow_links(run, last);
+    else if (act == 6)
+        rest(run, last);
 }
 
 static void end(struct run *run)

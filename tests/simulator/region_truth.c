@@ -25,7 +25,10 @@ uint16_t region_read_item(const struct region *region, struct pl_operation *op, 
     pl_buf_append_format(&json, "{\"P\":%u,\"S\":\"", is_long ? REGION_KEYS : key);
     for (int i = 0; is_long && i < LONG_KEY_BYTES; i += 20)
         pl_buf_append_bytes(&json, pl_str("a rather long prefix"));
-    pl_buf_append_format(&json, "%u\"%s}", key, attributes);
+    pl_buf_append_format(&json, "%u\"%s", key, attributes);
+    if (region->world->padding_bytes > 0 && attributes[0] != '\0')
+        pl_buf_append_format(&json, ",\"X\":\"%*s\"", (int)region->world->padding_bytes, "");
+    pl_buf_append_byte(&json, '}');
     if (pl_json_read_item(pl_buf_view(&json), PL_JSON_PLAIN, &op->arena, &op->bytes, &op->asked.item, NULL) !=
             0 ||
         !pl_item_find(op->asked.item, pl_str("P"), &value))

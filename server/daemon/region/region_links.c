@@ -18,6 +18,7 @@ struct pl_region_connection {
     struct pl_region_links *links;
     struct pl_line_client *client;
     uint32_t region;
+    bool is_for_hellos;         /* which must not wait behind pages */
     uint64_t refusing_since_ms; /* 0: the last reply about a table was no error */
 };
 
@@ -52,7 +53,8 @@ static void closed(void *state)
     free(link);
 }
 
-static int open_link(struct pl_region_links *links, uint32_t region, struct pl_region_connection **out)
+static int open_link(struct pl_region_links *links, uint32_t region, bool is_for_hellos,
+                     struct pl_region_connection **out)
 {
     struct pl_region_connection *link = malloc(sizeof *link);
     struct pl_line_client_options options = { .loop = &links->loop->uv,
@@ -69,7 +71,7 @@ static int open_link(struct pl_region_links *links, uint32_t region, struct pl_r
 
     if (link == NULL)
         return PL_ENOMEM;
-    *link = (struct pl_region_connection){ .links = links, .region = region };
+    *link = (struct pl_region_connection){ .links = links, .region = region, .is_for_hellos = is_for_hellos };
     if (pl_line_client_open(&options, &link->client) != 0) {
         free(link);
         return PL_ENOMEM;
@@ -117,8 +119,7 @@ static void done(void *state, int rc, const struct pl_reason *why, struct pl_byt
         reply = pl_str(pl_reason_text(why, rc));
     } else {
         rc = read_reply(&reply);
-        if (rc != 0 || !request.is_hello)
-            judge_address(request.link, rc != 0);
+        judge_address(request.link, rc != 0);
     }
     links->loop->touched = true;
     links->replied(links, request.call, rc, reply);
@@ -127,17 +128,20 @@ static void done(void *state, int rc, const struct pl_reason *why, struct pl_byt
 static int send_line(struct pl_region_links *links, uint32_t region, uint32_t timeout_ms,
                      struct request *request)
 {
+    unsigned flags =
+        pl_bytes_has_prefix(pl_buf_view(&links->line), pl_str("REGION PULL ")) ? PL_LINE_CLIENT_PATIENT : 0;
     struct pl_region_connection **at = &links->first;
     int rc = PL_EOVERLOAD;
 
     for (uint32_t tried = 0; rc == PL_EOVERLOAD && tried < LINKS_MAX; at = &(*at)->next) {
-        if (*at == NULL && open_link(links, region, at) != 0)
+        if (*at == NULL && open_link(links, region, request->is_hello, at) != 0)
             return PL_ENOMEM;
-        if ((*at)->region != region)
+        if ((*at)->region != region || (*at)->is_for_hellos != request->is_hello)
             continue;
         tried++;
         request->link = *at;
-        rc = pl_line_client_send((*at)->client, pl_buf_view(&links->line), timeout_ms, done, request);
+        rc = pl_line_client_send_as((*at)->client, pl_buf_view(&links->line), flags, timeout_ms, done,
+                                    request);
     }
     return rc;
 }

@@ -6,9 +6,13 @@
 #include "model/region_request.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* The list and the items need one each. If the page cache has lost them again, the pull waits for the disk itself. */
 enum { FETCHES_MAX = 3 };
+
+/* The other region must also get past entries that it does not need, or a REGION WAIT here would not end. */
+enum { SKIPPED_MS = 1000 };
 
 /* What a pull has seen of its partition. */
 struct sight {
@@ -58,6 +62,8 @@ static bool was_in_vain(struct pl_region_poll *read)
     is_same = !read->has_read || result.is_caught_up == read->was_caught_up;
     read->has_read = true;
     read->was_caught_up = result.is_caught_up;
+    if (result.to != read->request.after)
+        read->poll.deadline_ms = MIN(read->poll.deadline_ms, uv_now(&read->poll.port->loop->uv) + SKIPPED_MS);
     read->request.after = result.to;
     return is_same;
 }

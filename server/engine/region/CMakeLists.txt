@@ -9,11 +9,14 @@ add_library(pl_engine_region STATIC
   list.c
   membership.c
   message.c
+  news.c
   notes.c
+  quiet.c
   regions.c
   serve.c
   settings.c
   verify.c
   view.c
-  wait.c)
+  wait.c
+  window.c)
 target_link_libraries(pl_engine_region PUBLIC pl_engine_catalog)

@@ -3,25 +3,33 @@
 
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
+#include "engine/region/news.h"
 #include "engine/region/view.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 /*
  *     PULL table {"incarnation":..,"source":..,"arc":5,"arcs":64,"after":..,"mark":..,"bytes":..,"waits":true,
- *                 "acknowledges":..,"token":..}
- *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"mark":..,"clock_floor_us":..,"caught_up":true}]}
+ *                 "slack":..,"acknowledges":..,"token":..}
+ *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"mark":..,"clock_floor_us":..,"caught_up":true}],
+ *      "withheld":..}
  *
+ * A page that exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. 0.6.0 knows neither member.
  * model/version.h describes the rows, model/region_request.h the marks, and identity.h the token.
  */
 enum {
-    REPLY_BYTES_MIN = 4 << 10,
+    POLL_BYTES_MIN = 8 << 10,
+    FETCH_BYTES_MIN = 16 << 10,
+    FETCHES_MIN = 4, /* that share the window, so that the link is busy while one is renewed */
+    SLACK_BYTES = 12 << 10,
     REPLY_BYTES_MAX = 4 << 20,
     REPLY_PAGES = 8,
     REPLY_READS_MAX = 64,
     BACKOFF_STEPS = 5,
-    PULL_TIMEOUT = 600, /* in tenths of `hello_ms`, as the next two */
+    PULL_TIMEOUT = 600, /* in tenths of `hello_ms`, as the next three */
     LONG_POLL = 90,
+    NEWS_PAUSE = 30, /* after a failure */
     IDLE_SOURCE_PAUSE = 5,
 };
 
@@ -45,6 +53,10 @@ struct channel {
     uint16_t partition;
     bool is_led, is_loaded;
     bool is_caught_up; /* as of the last reply */
+    bool is_behind;    /* that reply has left rows at the source */
+    bool is_idle;
+    bool is_polled;    /* by the source's NEWS */
+    bool was_idle;     /* since the last reply */
     bool was_cut;      /* since the last reply */
     uint32_t failures; /* in a row */
     uint64_t due_ms;   /* of the next load or pull */
@@ -56,7 +68,10 @@ struct channel {
     uint64_t after;             /* of the next pull, or of the one that is under way */
     uint64_t pull_gc_horizon;   /* of the pull that is under way */
     struct pl_region_mark mark; /* the newest that the source has sent */
-    size_t reply_bytes;         /* of the last reply */
+    uint64_t asked_bytes;       /* by the pull that is under way */
+    uint64_t reserved_bytes;    /* for it in the window; 0: it is no fetch */
+    uint64_t withheld_bytes;    /* from the last reply */
+    uint64_t excess_bytes;      /* the size of the last reply, if that was far more than was asked for */
     struct arrival arrivals[2];
 
     struct pl_region_call *operation; /* loads the position, or applies `page` */
@@ -75,6 +90,11 @@ struct pl_channel_source {
     uint64_t id;
     int region;
     char problem[PL_REGION_PROBLEM_MAX];
+    struct pl_region_call *news; /* NULL: none is under way */
+    uint64_t poller, news_due_ms;
+    bool wants_turn;     /* in the window, perhaps */
+    uint64_t last_turn;  /* of those of the link */
+    uint32_t last_fetch; /* the index of the channel that had it */
     uint32_t count;
     struct channel channels[];
 };
@@ -84,6 +104,11 @@ static void advance(struct channel *channel);
 static struct pl_bytes region_of(const struct pl_channel_source *source)
 {
     return source->regions->options.names[source->region];
+}
+
+static struct pl_region_link *link_of(const struct pl_channel_source *source)
+{
+    return &source->regions->links[source->region];
 }
 
 /* ---- failures ----------------------------------------------------------------------------------------- */
@@ -96,14 +121,22 @@ static void drop_first_arrival(struct channel *channel)
     channel->arrivals[1].call = NULL;
 }
 
+static void leave_window(struct channel *channel)
+{
+    pl_region_window_release(&link_of(channel->source)->window, channel, channel->reserved_bytes);
+    channel->reserved_bytes = 0;
+}
+
 static void reset(struct channel *channel)
 {
+    leave_window(channel);
     pl_region_call_free(channel->pull);
     pl_region_call_free(channel->operation);
     channel->pull = channel->operation = NULL;
     while (channel->arrivals[0].call != NULL)
         drop_first_arrival(channel);
-    channel->is_loaded = channel->is_caught_up = false;
+    channel->is_loaded = channel->is_caught_up = channel->is_behind = channel->is_idle = channel->is_polled =
+        false;
 }
 
 /* A purge or an election makes one attempt fail, so only later failures pause for long, and are reported. */
@@ -113,7 +146,7 @@ static void fail(struct channel *channel, const char *message)
     uint32_t steps = channel->failures < BACKOFF_STEPS ? channel->failures : BACKOFF_STEPS;
     struct pl_reason why;
 
-    if (++channel->failures > 2 && source->regions->links[source->region].is_up) {
+    if (++channel->failures > 2 && link_of(source)->is_up) {
         pl_reason_set(&why, 0, "changes from %.*s wait: %s", PL_SHOWN(region_of(source)), message);
         pl_regions_note_problem(source->regions, source->watch->table->name, source->problem, why.text);
     }
@@ -238,6 +271,26 @@ static void note_silence(struct channel *channel, bool is_caught_up)
     }
 }
 
+/* What the reply means for the next pull. A source that is filling its list has no more rows now, and is not caught up either. */
+static void note_reply(struct channel *channel, struct pl_region_call *call, const struct page *last)
+{
+    bool has_moved = last->to != channel->after;
+
+    pl_region_window_note_reply(&link_of(channel->source)->window, channel, call->memory.len,
+                                pl_regions_now_ms(call->regions));
+    leave_window(channel);
+    channel->withheld_bytes = pl_message_number(&call->reply, "withheld", REPLY_BYTES_MAX);
+    channel->excess_bytes = call->memory.len > 2 * channel->asked_bytes ? call->memory.len : 0;
+    channel->is_caught_up = last->is_caught_up;
+    channel->is_behind = !last->is_caught_up && (has_moved || channel->withheld_bytes > 0);
+    channel->is_idle = last->is_caught_up && !has_moved && pl_message_has(&call->reply, "withheld") &&
+                       pl_regions_now_ms(call->regions) >= channel->source->news_due_ms;
+    channel->was_idle = false;
+    channel->pull = NULL;
+}
+
+static void give_turns(struct pl_regions *regions, int region);
+
 static void pulled(struct pl_region_call *call)
 {
     struct channel *channel = call->owner;
@@ -261,11 +314,9 @@ static void pulled(struct pl_region_call *call)
     }
     if (channel->is_caught_up && channel->arrivals[0].call == NULL)
         channel->reached_ms = arrival.arrived_ms;
-    channel->is_caught_up = last.is_caught_up;
-    channel->reply_bytes = call->memory.len;
-    channel->pull = NULL;
+    note_reply(channel, call, &last);
     if (last.to == channel->after && (!last.is_caught_up || channel->complete == last.to + 1)) {
-        note_silence(channel, last.is_caught_up);
+        note_silence(channel, last.is_caught_up || channel->is_behind);
         pl_region_call_free(call);
     } else {
         call->regions->page_bytes += call->memory.len;
@@ -275,18 +326,26 @@ static void pulled(struct pl_region_call *call)
             channel->mark = pl_region_mark_decode(last.mark);
     }
     advance(channel);
+    give_turns(channel->source->regions, channel->source->region);
 }
 
-/* Channels that are behind share the link's window. One that keeps up may ask for twice what it got last. */
+/* Polls are not in the window, because they may wait. All those of one table together may bring about as much again. */
 static uint64_t bytes_to_ask(const struct channel *channel)
 {
-    const struct pl_region_link *link = &channel->source->regions->links[channel->source->region];
-    uint32_t sharers = channel->is_caught_up ? link->channels : link->channels_behind;
-    uint64_t bytes = link->window_bytes / (sharers > 0 ? sharers : 1);
+    const struct pl_region_link *link = link_of(channel->source);
+    uint64_t window_bytes = pl_region_window_bytes(&link->window);
+    uint64_t bytes = channel->is_behind
+                         ? MAX(window_bytes / MAX(link->channels_behind, FETCHES_MIN), FETCH_BYTES_MIN)
+                         : MAX(window_bytes / channel->source->count, POLL_BYTES_MIN);
 
-    if (channel->is_caught_up && bytes < 2 * channel->reply_bytes)
-        bytes = 2 * channel->reply_bytes;
-    return bytes < REPLY_BYTES_MIN ? REPLY_BYTES_MIN : bytes < REPLY_BYTES_MAX ? bytes : REPLY_BYTES_MAX;
+    return MIN(MAX(bytes, channel->is_behind ? channel->withheld_bytes : 0), REPLY_BYTES_MAX);
+}
+
+static bool must_acknowledge(const struct channel *channel)
+{
+    return channel->position > channel->acknowledged &&
+           pl_region_identity_is_renewed(channel->source->watch) &&
+           pl_regions_now_ms(channel->source->regions) >= channel->acknowledge_ms;
 }
 
 /* Only the stored position is acknowledged, and not `after`, whose pages may still be lost. */
@@ -295,10 +354,14 @@ static void pull(struct channel *channel)
     struct pl_channel_source *source = channel->source;
     struct pl_regions *regions = source->regions;
     uint64_t now_ms = pl_regions_now_ms(regions);
-    bool has_token = pl_region_identity_is_renewed(source->watch);
     struct pl_buf request = { 0 };
     char mark[PL_REGION_MARK_BYTES];
 
+    channel->asked_bytes = bytes_to_ask(channel);
+    if (channel->is_behind) {
+        channel->reserved_bytes = MAX(channel->asked_bytes, channel->excess_bytes);
+        pl_region_window_reserve(&link_of(source)->window, channel, channel->reserved_bytes, now_ms);
+    }
     pl_region_call_begin_request(regions, "PULL", source->watch->table->name, region_of(source), &request);
     pl_message_put_number(&request, "incarnation", source->watch->table->global->own);
     pl_message_put_number(&request, "source", source->id);
@@ -306,11 +369,12 @@ static void pull(struct channel *channel)
     pl_message_put_number(&request, "arcs", channel->arc.count);
     pl_message_put_number(&request, "after", channel->after);
     pl_message_put_binary(&request, "mark", pl_region_mark_encode(channel->mark, mark));
-    pl_message_put_number(&request, "bytes", bytes_to_ask(channel));
-    pl_message_put_flag(&request, "waits", channel->is_caught_up);
-    if (has_token)
+    pl_message_put_number(&request, "bytes", channel->asked_bytes);
+    pl_message_put_number(&request, "slack", MAX(channel->asked_bytes / 2, SLACK_BYTES));
+    pl_message_put_flag(&request, "waits", channel->is_caught_up && !channel->was_idle);
+    if (pl_region_identity_is_renewed(source->watch))
         pl_region_identity_put(&request, source->watch->table);
-    if (has_token && channel->position > channel->acknowledged && now_ms >= channel->acknowledge_ms) {
+    if (must_acknowledge(channel)) {
         pl_message_put_number(&request, "acknowledges", channel->position);
         channel->acknowledge_ms = now_ms + regions->options.limits.round_ms;
     }
@@ -362,22 +426,167 @@ static void apply(struct channel *channel)
         applied);
 }
 
-/* While pages fail, no pull runs ahead of them: each would stay open at the source. */
-static void advance(struct channel *channel)
+/* ---- what to do next ---------------------------------------------------------------------------------- */
+
+static bool may_ask(const struct channel *channel)
 {
     const struct pl_regions *regions = channel->source->regions;
-    bool may_ask =
-        pl_regions_now_ms(regions) >= channel->due_ms && regions->links[channel->source->region].is_up;
 
-    if (regions->is_stopped)
+    return !regions->is_stopped && !channel->is_idle && pl_regions_now_ms(regions) >= channel->due_ms &&
+           link_of(channel->source)->is_up;
+}
+
+/* While pages fail, no pull runs ahead of them: each would stay open at the source. */
+static bool may_pull(const struct channel *channel)
+{
+    return channel->is_loaded && channel->pull == NULL &&
+           channel->arrivals[channel->failures == 0].call == NULL && may_ask(channel);
+}
+
+/* NULL: none of its channels waits for a turn. */
+static struct channel *next_to_fetch(struct pl_channel_source *source)
+{
+    for (uint32_t i = 1; i <= source->count; i++) {
+        struct channel *channel = &source->channels[(source->last_fetch + i) % source->count];
+
+        if (channel->is_behind && may_pull(channel))
+            return channel;
+    }
+    return NULL;
+}
+
+/* The one that has waited longest. */
+static struct pl_channel_source *next_in_turn(const struct pl_regions *regions, int region)
+{
+    struct pl_channel_source *next = NULL;
+
+    for (const struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next)
+        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
+            if (source->region == region && source->wants_turn &&
+                (next == NULL || source->last_turn < next->last_turn))
+                next = source;
+    return next;
+}
+
+/* Tables take turns, and so do the channels of each. */
+static void give_turns(struct pl_regions *regions, int region)
+{
+    struct pl_region_link *link = &regions->links[region];
+    struct pl_channel_source *source;
+
+    while (link->wants_turns && pl_region_window_has_room(&link->window)) {
+        struct channel *channel;
+
+        source = next_in_turn(regions, region);
+        link->wants_turns = source != NULL;
+        if (source == NULL)
+            return;
+        channel = next_to_fetch(source);
+        source->wants_turn = channel != NULL;
+        if (channel == NULL)
+            continue;
+        source->last_turn = ++link->turns;
+        source->last_fetch = channel->arc.index;
+        pull(channel);
+    }
+}
+
+static void wake(struct channel *channel)
+{
+    channel->was_idle = channel->was_idle || channel->is_idle;
+    channel->is_idle = channel->is_polled = false;
+}
+
+static void advance(struct channel *channel)
+{
+    struct pl_channel_source *source = channel->source;
+
+    if (source->regions->is_stopped)
         return;
+    if (channel->is_idle && (must_acknowledge(channel) || !link_of(source)->is_up))
+        wake(channel);
     if (channel->operation == NULL && channel->arrivals[0].call != NULL)
         apply(channel);
-    else if (channel->operation == NULL && !channel->is_loaded && may_ask)
+    else if (channel->operation == NULL && !channel->is_loaded && may_ask(channel))
         run(channel, (struct pl_region_request){ PL_REGION_STATUS }, loaded);
-    if (channel->is_loaded && may_ask && channel->pull == NULL &&
-        channel->arrivals[channel->failures == 0].call == NULL)
+    if (!may_pull(channel))
+        return;
+    if (!channel->is_behind) {
         pull(channel);
+        return;
+    }
+    source->wants_turn = link_of(source)->wants_turns = true;
+    give_turns(source->regions, source->region);
+}
+
+/* ---- idle channels ------------------------------------------------------------------------------------ */
+
+static void poll_idle_channels(struct pl_channel_source *source);
+
+/* After a failure the source may be an old copy, or this process may be one. Only pulls find that out. */
+static void news_arrived(struct pl_region_call *call)
+{
+    struct pl_channel_source *source = call->owner;
+    struct pl_bytes arcs = pl_message_list(&call->reply, "arcs");
+    bool has_failed = call->rc != 0 || call->reply.is_malformed;
+
+    source->news = NULL;
+    if (has_failed)
+        source->news_due_ms = pl_regions_after(source->regions, NEWS_PAUSE);
+    for (struct channel *channel = source->channels; channel < source->channels + source->count; channel++) {
+        channel->was_cut = channel->was_cut || (has_failed && channel->is_idle);
+        channel->is_polled = false;
+        if (has_failed)
+            wake(channel);
+    }
+    for (uint64_t arc; !has_failed && pl_message_take_number(&arcs, &arc);)
+        if (arc < source->count && source->channels[arc].is_idle) {
+            wake(&source->channels[arc]);
+            advance(&source->channels[arc]);
+        }
+    pl_region_call_free(call);
+    if (!has_failed)
+        poll_idle_channels(source);
+}
+
+static bool lacks_poll(const struct pl_channel_source *source)
+{
+    for (uint32_t i = 0; i < source->count; i++)
+        if (source->channels[i].is_idle && !source->channels[i].is_polled)
+            return true;
+    return false;
+}
+
+/* A poll that lacks a channel is replaced. One that has a channel too many does no harm. */
+static void poll_idle_channels(struct pl_channel_source *source)
+{
+    struct pl_regions *regions = source->regions;
+    struct pl_buf request = { 0 };
+
+    if (regions->is_stopped || !lacks_poll(source))
+        return;
+    pl_region_call_begin_request(regions, "NEWS", source->watch->table->name, region_of(source), &request);
+    pl_message_put_number(&request, "incarnation", source->watch->table->global->own);
+    pl_message_put_number(&request, "source", source->id);
+    pl_message_put_number(&request, "arcs", source->count);
+    pl_message_put_number(&request, "poller", source->poller);
+    pl_message_open(&request, "after", '[');
+    for (const struct channel *channel = source->channels; channel < source->channels + source->count;
+         channel++)
+        pl_message_put_number(&request, NULL, channel->is_idle ? channel->after + 1 : 0);
+    pl_buf_append_bytes(&request, pl_str("]}"));
+    pl_region_call_free(source->news);
+    source->news =
+        pl_region_call_send(regions, region_of(source), &request, PL_REGION_NEWS_POLL + PULL_TIMEOUT);
+    pl_buf_deinit(&request);
+    for (struct channel *channel = source->channels; channel < source->channels + source->count; channel++)
+        channel->is_polled = channel->is_idle && source->news != NULL;
+    if (source->news == NULL)
+        return;
+    source->news->owner = source;
+    source->news->done = news_arrived;
+    if (!source->news->is_pending)
+        news_arrived(source->news);
 }
 
 /* ---- all channels ------------------------------------------------------------------------------------- */
@@ -394,6 +603,7 @@ static void add_source(struct pl_regions *regions, struct pl_region_watch *watch
     if (source == NULL)
         return;
     *source = (struct pl_channel_source){ watch->sources, regions, watch, other->id, region, .count = count };
+    source->poller = pl_random_next(&regions->options.random);
     for (uint32_t i = 0; i < count; i++) {
         struct pl_arc arc = { i, count };
 
@@ -434,6 +644,7 @@ void pl_region_channels_follow(struct pl_regions *regions, struct pl_region_watc
         *at = source->next;
         for (uint32_t i = 0; i < source->count; i++)
             reset(&source->channels[i]);
+        pl_region_call_free(source->news);
         free(source);
     }
     for (uint32_t i = 0; global != NULL && i < global->incarnation_count; i++)
@@ -445,14 +656,13 @@ void pl_region_channels_follow(struct pl_regions *regions, struct pl_region_watc
 /* The channel has asked for news on a live link, and has applied all that came before. */
 static bool is_waiting(const struct channel *channel)
 {
-    return channel->is_caught_up && channel->arrivals[0].call == NULL &&
-           channel->source->regions->links[channel->source->region].is_up;
+    return channel->is_caught_up && channel->arrivals[0].call == NULL && link_of(channel->source)->is_up;
 }
 
 static void follow_leaders(struct pl_channel_source *source)
 {
     const struct pl_regions_driver *driver = &source->regions->options.driver;
-    struct pl_region_link *link = &source->regions->links[source->region];
+    struct pl_region_link *link = link_of(source);
     bool is_failing = false;
 
     for (struct channel *channel = source->channels; channel < source->channels + source->count; channel++) {
@@ -467,8 +677,7 @@ static void follow_leaders(struct pl_channel_source *source)
             channel->reached_ms = link->heard_ms;
         channel->is_led = is_led;
         channel->was_cut = is_led && (channel->was_cut || !link->is_up);
-        link->channels += is_led;
-        link->channels_behind += is_led && !channel->is_caught_up;
+        link->channels_behind += channel->is_behind;
         is_failing = is_failing || channel->failures > 0;
     }
     if (!is_failing)
@@ -478,17 +687,19 @@ static void follow_leaders(struct pl_channel_source *source)
 void pl_region_channels_tick(struct pl_regions *regions)
 {
     for (uint32_t i = 0; i < regions->options.name_count; i++)
-        regions->links[i].channels = regions->links[i].channels_behind = 0;
+        regions->links[i].channels_behind = 0;
     for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next) {
         pl_region_channels_follow(regions, watch);
         for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
             follow_leaders(source);
     }
     for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next)
-        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
+        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next) {
             for (uint32_t i = 0; i < source->count; i++)
                 if (source->channels[i].is_led)
                     advance(&source->channels[i]);
+            poll_idle_channels(source);
+        }
 }
 
 struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
@@ -527,6 +738,7 @@ struct served {
     struct pl_region_request read;
     uint64_t asked_after, acknowledges;
     uint64_t bytes_left, wait_until_ms;
+    uint64_t slack_bytes; /* 0: the asker takes any page */
     uint32_t reads, rows;
     bool waits;
 };
@@ -600,16 +812,31 @@ static bool refuses_page(struct pl_flow *flow)
     return true;
 }
 
+/* The reply ends before this page. Returns its size, or 0 if it may be sent. */
+static uint64_t withhold(const struct served *served, struct pl_region_result *result)
+{
+    uint64_t bytes = result->rows.len;
+
+    if (served->slack_bytes == 0 || bytes <= served->bytes_left + served->slack_bytes)
+        return 0;
+    *result = (struct pl_region_result){ .to = served->read.after,
+                                         .is_at_end = true,
+                                         .acknowledged = result->acknowledged };
+    return bytes;
+}
+
 static void page_read(struct pl_flow *flow)
 {
     struct served *served = flow->state;
-    const struct pl_region_result *result = &flow->calls->result;
+    struct pl_region_result *result = &flow->calls->result;
+    uint64_t withheld_bytes;
     bool goes_on;
 
     if (refuses_page(flow))
         return;
     if (served->acknowledges > result->acknowledged)
         store_acknowledgement(flow, served);
+    withheld_bytes = withhold(served, result);
     served->read.after = result->to;
     served->reads += !result->is_at_end;
     served->rows += result->row_count;
@@ -623,6 +850,8 @@ static void page_read(struct pl_flow *flow)
     }
     pl_buf_append_byte(&flow->out, ']');
     pl_message_put_number(&flow->out, "acknowledged", result->acknowledged);
+    if (served->slack_bytes != 0)
+        pl_message_put_number(&flow->out, "withheld", withheld_bytes);
     pl_flow_reply(flow);
 }
 
@@ -643,6 +872,7 @@ static bool read_pull(struct pl_flow *flow, struct served *served)
     served->asked_after = read->after;
     served->acknowledges = pl_message_number(request, "acknowledges", read->after);
     served->bytes_left = pl_message_number(request, "bytes", REPLY_BYTES_MAX);
+    served->slack_bytes = pl_message_number(request, "slack", REPLY_BYTES_MAX);
     served->waits = pl_message_flag(request, "waits");
     served->wait_until_ms = pl_regions_after(flow->regions, LONG_POLL);
     if (request->is_malformed || served->bytes_left == 0 || __builtin_popcount(read->arc.count) != 1 ||
@@ -652,10 +882,20 @@ static bool read_pull(struct pl_flow *flow, struct served *served)
     return true;
 }
 
+bool pl_region_refuses_puller(struct pl_flow *flow, uint64_t incarnation)
+{
+    const struct pl_incarnation *asker = pl_global_find(flow->table->global, incarnation);
+
+    if (asker != NULL && !asker->is_removed && pl_bytes_equal(asker->region, flow->region))
+        return false;
+    pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s does not count %.*s among its regions", PL_SHOWN(flow->name),
+                 PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
+    return true;
+}
+
 void pl_region_serve_pull(struct pl_flow *flow)
 {
     struct served *served = pl_flow_state(flow, sizeof *served);
-    const struct pl_incarnation *asker;
 
     if (served == NULL || pl_region_refuses_source(flow))
         return;
@@ -663,12 +903,8 @@ void pl_region_serve_pull(struct pl_flow *flow)
         pl_flow_fail(flow, PL_EINVALID, "the pull is malformed");
         return;
     }
-    asker = pl_global_find(flow->table->global, served->read.other);
-    if (asker == NULL || asker->is_removed || !pl_bytes_equal(asker->region, flow->region)) {
-        pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s does not count %.*s among its regions",
-                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
+    if (pl_region_refuses_puller(flow, served->read.other))
         return;
-    }
     /* A copy of that region may be further than the original, which would then miss purged tombstones. */
     if (!pl_region_identity_is_known(flow))
         served->acknowledges = 0;

@@ -11,6 +11,14 @@
  *     load the position ─▸ pull ┄▸ reply ─▸ apply each page ┄▸ position
  *                           ▴────────┘
  *
+ * A channel is in one of three states:
+ *
+ *     behind   it fetches without waiting, when its table has a turn in the link's window (window.h)
+ *     active   it has a long poll of its own, whose reply is small. The source withholds a larger page, and the channel is behind
+ *     idle     a poll was in vain, so it shares one with the other idle channels of its source (news.h)
+ *
+ * A source of 0.6.0 withholds nothing and has no NEWS, so its channels are never idle.
+ *
  * After any failure the channel forgets all that is under way, pauses, and loads its position again.
  */
 
@@ -34,7 +42,7 @@ struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_wa
 /** The first step of PULL. */
 void pl_region_serve_pull(struct pl_flow *flow);
 
-/** Limits of `window_bytes` of a link. */
-enum { PL_REGION_WINDOW_MIN = 256 << 10, PL_REGION_WINDOW_MAX = 8 << 20 };
+/** True: the flow has failed, because this incarnation may not pull from the table, which is global. */
+bool pl_region_refuses_puller(struct pl_flow *flow, uint64_t incarnation);
 
 #endif

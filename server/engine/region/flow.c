@@ -72,6 +72,7 @@ static void forget_survey(struct pl_flow *flow)
 static void end_duty(struct pl_flow *flow, int rc, struct pl_bytes text)
 {
     flow->duty->is_running = false;
+    flow->duty->succeeded_ms = rc == 0 ? flow->duty->begun_ms : 0;
     flow->watch->flows--;
     if (rc != PL_ENOTLEADER && rc != PL_EMOVED && rc != PL_ECLOSED && rc != PL_EUNSURE && rc != PL_ENOTABLE)
         pl_regions_note_problem(flow->regions, flow->name, flow->duty->problem, rc == 0 ? "" : text.data);

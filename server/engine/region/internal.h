@@ -3,6 +3,7 @@
 #define PL_ENGINE_REGION_INTERNAL_H
 
 #include "engine/region/regions.h"
+#include "engine/region/window.h"
 
 /** What the files of this folder share. */
 
@@ -25,8 +26,11 @@ struct pl_region_link {
     bool clocks_differ;  /* at the last comparison, however long ago */
     bool is_clock_known; /* it was compared since this node started, or an operator has confirmed this one */
     int64_t clock_ahead_ms;
-    uint32_t window_bytes;               /* that its channels ask for together */
-    uint32_t channels, channels_behind;  /* that are led here, as of the last tick */
+    uint64_t their_digest, all_digests, changed_ms; /* see quiet.h */
+    struct pl_region_window window;
+    bool wants_turns;                    /* one of its sources may wait for the window */
+    uint64_t turns;                      /* that its sources have had in the window */
+    uint32_t channels_behind;            /* that are led here, as of the last tick */
     char problem[PL_REGION_PROBLEM_MAX]; /* why it is down */
 };
 
@@ -34,6 +38,7 @@ struct pl_region_link {
 struct pl_region_duty {
     bool is_running;
     uint64_t due_ms;
+    uint64_t begun_ms, succeeded_ms;     /* when its last run began. The second is 0 if that has failed */
     char problem[PL_REGION_PROBLEM_MAX]; /* how its last run failed */
 };
 

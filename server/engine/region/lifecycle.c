@@ -2,6 +2,7 @@
 #include "engine/region/lifecycle.h"
 
 #include "engine/region/identity.h"
+#include "engine/region/quiet.h"
 #include "engine/region/settings.h"
 #include "engine/region/wait.h"
 #include "model/matched_words.h"
@@ -799,6 +800,7 @@ void pl_region_duty_begin(struct pl_regions *regions, struct pl_region_watch *wa
     if (flow == NULL)
         return;
     duty->due_ms = pl_regions_after(regions, is_busy ? BUSY_PERIOD : PERIOD);
+    duty->begun_ms = pl_regions_now_ms(regions);
     duty->is_running = true;
     watch->flows++;
     flow->watch = watch;
@@ -811,7 +813,8 @@ void pl_region_lifecycle_tick(struct pl_regions *regions, struct pl_region_watch
 {
     pl_region_duty_begin(regions, watch, &watch->advance, pl_str(""), advance);
     for (uint32_t i = 0; i < regions->options.name_count; i++)
-        if (must_synchronize(watch, &watch->peers[i], regions->options.names[i]))
+        if (must_synchronize(watch, &watch->peers[i], regions->options.names[i]) &&
+            !pl_region_is_quiet(regions, watch, i))
             pl_region_duty_begin(regions, watch, &watch->peers[i].sync, regions->options.names[i],
                                  synchronize);
         else

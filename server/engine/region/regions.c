@@ -6,6 +6,7 @@
 #include "engine/region/confirm.h"
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
+#include "engine/region/quiet.h"
 
 #include <stdlib.h>
 
@@ -33,9 +34,8 @@ int pl_regions_new(const struct pl_regions_options *options, struct pl_regions *
     limits->page_rows = limits->page_rows != 0 ? limits->page_rows : PAGE_ROWS;
     limits->memory_bytes = limits->memory_bytes != 0 ? limits->memory_bytes : MEMORY_BYTES;
     for (uint32_t i = 0; i < options->name_count; i++)
-        regions->links[i] = (struct pl_region_link){ .regions = regions,
-                                                     .heard_ms = pl_regions_now_ms(regions),
-                                                     .window_bytes = PL_REGION_WINDOW_MAX };
+        regions->links[i] =
+            (struct pl_region_link){ .regions = regions, .heard_ms = pl_regions_now_ms(regions) };
     *out = regions;
     return 0;
 }
@@ -139,17 +139,6 @@ static void compare_clocks(struct pl_region_link *link, struct pl_bytes name, in
                link->clock_ahead_ms > 0 ? "ahead of" : "behind");
 }
 
-/* A HELLO waits behind the pages on its link. So on a slow link they are made smaller, until it gets through in time. */
-static void fit_window(struct pl_region_link *link, uint64_t trip_ms)
-{
-    uint32_t hello_ms = link->regions->options.limits.hello_ms;
-
-    if (trip_ms > 2 * (uint64_t)hello_ms && link->window_bytes > PL_REGION_WINDOW_MIN)
-        link->window_bytes /= 2;
-    else if (trip_ms < hello_ms / 2 && link->is_up && link->window_bytes < PL_REGION_WINDOW_MAX)
-        link->window_bytes *= 2;
-}
-
 static void greeted(struct pl_region_call *call)
 {
     struct pl_region_link *link = call->owner;
@@ -160,7 +149,7 @@ static void greeted(struct pl_region_call *call)
     bool was_up = link->is_up;
 
     link->is_up = call->rc == 0;
-    fit_window(link, now_ms - call->begun_ms);
+    pl_region_quiet_hear(call);
     if (link->is_up) {
         if (!was_up)
             pl_log(options->logger, PL_LOG_INFO, "a region is linked", "%.*s", PL_SHOWN(name));

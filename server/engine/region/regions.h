@@ -51,7 +51,8 @@ struct pl_regions_driver {
     bool (*leads_meta)(void *state);
     /** Take `op` to the leader that it needs, on any node. `op->done` follows exactly once. `op->owner` is not the driver's. */
     void (*run)(void *state, struct pl_operation *op);
-    /** Send "REGION " and `request` to `names[region]`. pl_regions_replied() follows exactly once, within `timeout_ms`. */
+    /** Send "REGION " and `request` to `names[region]`. pl_regions_replied() follows exactly once, within `timeout_ms`. For a PULL,
+     * that time should not count while the link is busy with other replies. A HELLO should not wait behind those. */
     void (*send)(void *state, uint32_t region, struct pl_bytes request, uint32_t timeout_ms,
                  struct pl_region_call *call);
     /**

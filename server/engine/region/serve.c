@@ -5,6 +5,8 @@
 #include "engine/region/commands.h"
 #include "engine/region/list.h"
 #include "engine/region/membership.h"
+#include "engine/region/news.h"
+#include "engine/region/quiet.h"
 #include "engine/region/verify.h"
 #include "engine/region/wait.h"
 
@@ -19,6 +21,7 @@ static void serve_hello(struct pl_flow *flow)
 
     pl_message_put_number(pl_flow_begin_reply(flow), "clock_ms", wall_ms > 0 ? (uint64_t)wall_ms : 0);
     pl_message_put_text(&flow->out, "release", pl_str(PL_VERSION));
+    pl_region_quiet_put(flow);
     pl_flow_reply(flow);
 }
 
@@ -30,6 +33,7 @@ static const struct word {
     const char *arguments; /* for error messages; NULL: regions send it */
 } words[] = {
     { "PULL", pl_region_serve_pull, 1, 1 },
+    { "NEWS", pl_region_serve_news, 1, 1 },
     { "HELLO", serve_hello, 0, 0 },
     { "SYNC", pl_region_serve_sync, 1, 1 },
     { "KNOW", pl_region_serve_know, 1, 1 },

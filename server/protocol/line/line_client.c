@@ -32,7 +32,7 @@ struct request {
     struct request *next;
     uint64_t tag, began_ms;
     uint32_t timeout_ms, repeats_left;
-    bool is_write, is_sent;
+    bool is_write, is_patient, is_sent;
     pl_line_client_done_fn done;
     void *state;
     struct pl_buf reply;
@@ -63,6 +63,7 @@ struct pl_line_client {
         **requests_end; /* oldest first. All are sent if it is READY, and otherwise none */
     uint32_t request_count;
     uint64_t last_tag;
+    uint64_t busy_ms;     /* when a reply was last seen to arrive in pieces */
     uint64_t advanced_ms; /* when a request without a tag was last answered */
     struct pl_buf input;  /* an incomplete line */
     size_t reply_bytes;   /* of the incomplete replies */
@@ -146,6 +147,7 @@ int pl_line_client_send_as(struct pl_line_client *c, struct pl_bytes line, unsig
         return PL_ENOMEM;
     *request = (struct request){ .tag = (flags & PL_LINE_CLIENT_IN_ORDER) != 0 ? NO_TAG : ++c->last_tag,
                                  .is_write = (flags & PL_LINE_CLIENT_WRITE) != 0,
+                                 .is_patient = (flags & PL_LINE_CLIENT_PATIENT) != 0,
                                  .began_ms = now_ms(c),
                                  .timeout_ms = timeout_ms,
                                  .done = done,
@@ -209,9 +211,9 @@ static void fail_unrepeatable(struct pl_line_client *c, const struct pl_reason *
 
 static bool is_overdue(const struct pl_line_client *c, const struct request *request)
 {
-    bool has_queued = request->tag == NO_TAG && c->advanced_ms > request->began_ms;
+    uint64_t since_ms = request->tag == NO_TAG ? c->advanced_ms : request->is_patient ? c->busy_ms : 0;
 
-    return now_ms(c) >= (has_queued ? c->advanced_ms : request->began_ms) + request->timeout_ms;
+    return now_ms(c) >= (since_ms > request->began_ms ? since_ms : request->began_ms) + request->timeout_ms;
 }
 
 static void fail_overdue(struct pl_line_client *c)
@@ -471,6 +473,7 @@ static int hear_piece(struct pl_line_client *c, struct pl_bytes piece, struct pl
                              c->options.reply_bytes_max);
     if (is_end && c->input.len == 0)
         return hear_line(c, piece, why);
+    c->busy_ms = now_ms(c);
     pl_buf_append_bytes(&c->input, piece);
     rc = pl_buf_status(&c->input);
     if (rc != 0 || !is_end)

@@ -541,6 +541,7 @@ static int take_region(struct pl_line_parser *p)
         { "ADD", PL_LINE_REGION_CHANGE },      { "REMOVE", PL_LINE_REGION_CHANGE },
         { "REJOIN", PL_LINE_REGION_CHANGE },   { "KEEP", PL_LINE_REGION_CHANGE },
         { "PAUSE", PL_LINE_REGION_SWITCH },    { "RESUME", PL_LINE_REGION_SWITCH },
+        { "NEWS", PL_LINE_REGION_REPLICATE },
     };
     size_t i = 0;
 

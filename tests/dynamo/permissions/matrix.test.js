@@ -122,7 +122,7 @@ const LINES = [
   ...["WAIT", "VERIFY"].map((order) => [`REGION ${order} Mine`, [R], NO_REGIONS]),
   ...["ADD Mine eu", "REMOVE Mine eu FORCE DROP", "REJOIN Mine DISCARD", "KEEP Mine"].map((order) => [`REGION ${order}`, [A], NO_REGIONS]),
   ...["PAUSE", "RESUME"].map((order) => [`REGION ${order} eu`, [SERVER], NO_REGIONS]),
-  ...["SYNC", "JOIN", "KNOW", "LEAVE", "PULL", "POSITIONS", "FLUSH", "DIGESTS"].map((word) => [`REGION ${word} Mine {}`, ["replicate Mine"], NO_REGIONS]),
+  ...["SYNC", "JOIN", "KNOW", "LEAVE", "PULL", "NEWS", "POSITIONS", "FLUSH", "DIGESTS"].map((word) => [`REGION ${word} Mine {}`, ["replicate Mine"], NO_REGIONS]),
   ["REGION HELLO {}", [], NO_REGIONS],
   ["STATS", [SERVER]],
   ["STATS Mine", [R]],

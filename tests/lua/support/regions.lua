@@ -172,6 +172,19 @@ function regions.delay(ms)
   for _, link in ipairs(links) do tell_wan("DELAY %s %d", link.port, ms) end
 end
 
+--- Limit all links.
+---@param bytes_per_second integer in each direction
+function regions.limit(bytes_per_second)
+  for _, link in ipairs(links) do tell_wan("RATE %s %d", link.port, bytes_per_second) end
+end
+
+---@return integer bytes that all links have carried
+function regions.carried()
+  local bytes = 0
+  for _, link in ipairs(links) do bytes = bytes + tonumber(tell_wan("CARRIED %s", link.port)) end
+  return bytes
+end
+
 --- Send one request to a node. It comes in a later millisecond than the last one to another node, so its write wins.
 ---@param name string
 ---@param format string
