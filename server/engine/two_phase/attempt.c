@@ -8,6 +8,7 @@
 #include "model/wire.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { SEARCHED_SHARES_MAX = 32 }; /* a transaction that may have more finds them by their partition */
 
@@ -212,6 +213,9 @@ static bool may_only_validate(const struct pl_attempt *attempt, uint16_t own_gro
  * The own items were read with the writes that are still in flight. A validation leaves only when those are applied. Otherwise the
  * other group could acknowledge a later write, and a get after that could still miss what this transaction has seen.
  */
+/* What a link of 1 Mbit/s carries between two repeats. A part that was lost in a failover must still be in time. */
+enum { BYTES_PER_REPEAT = 12500, SKIPPED_REPEATS_MAX = 9 };
+
 static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, const struct pl_leader_turn *turn,
                      struct pl_operation *op, uint32_t part)
 {
@@ -240,6 +244,8 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, cons
         return rc;
     }
     attempt->parts[part].state = PL_PART_SENT;
+    attempt->parts[part].repeats_left =
+        (uint32_t)MIN(rpcs->message.len / BYTES_PER_REPEAT, SKIPPED_REPEATS_MAX);
     pl_rpc_queue_send(rpcs, attempt->parts[part].group, PL_MESSAGE_PREPARE,
                       prepare.only_validates ? turn->newest_batch(turn) : 0);
     return 0;
@@ -262,6 +268,16 @@ static bool has_moved(const struct pl_attempt *attempt, struct pl_rpc_queue *rpc
     return false;
 }
 
+static bool is_due(struct pl_attempt_part *part, bool again)
+{
+    if (!again || part->state != PL_PART_SENT)
+        return part->state == PL_PART_UNSENT;
+    if (part->repeats_left == 0)
+        return true;
+    part->repeats_left--;
+    return false;
+}
+
 int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
                        const struct pl_leader_turn *turn, struct pl_operation *op, bool again)
 {
@@ -277,8 +293,7 @@ int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
         first = NULL;
     }
     for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++)
-        if ((first == NULL || part == first->part) && (attempt->parts[part].state == PL_PART_UNSENT ||
-                                                       (again && attempt->parts[part].state == PL_PART_SENT)))
+        if ((first == NULL || part == first->part) && is_due(&attempt->parts[part], again))
             rc = send_part(attempt, rpcs, turn, op, part);
     return rc;
 }

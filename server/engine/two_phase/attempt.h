@@ -20,7 +20,8 @@ struct pl_attempt_part {
     uint16_t group;
     enum { PL_PART_UNSENT, PL_PART_SENT, PL_PART_ANSWERED } state;
     uint32_t child_count;
-    bool only_validates; /* see struct pl_prepare_message */
+    uint32_t repeats_left; /* that leave it out, because it is large and may still be on its way */
+    bool only_validates;   /* see struct pl_prepare_message */
 };
 
 /** Zeroes, with the first three fields set, are one without shares. */
