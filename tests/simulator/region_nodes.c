@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-enum { TICK_MS = 10, POLL_MS = 20, GIVE_UP_MS = 1500, LATE_MS = 1200, QUEUED_MS_MAX = 2000 };
+enum { TICK_MS = 10, POLL_MS = 20, GIVE_UP_MS = 1500, LATE_MS = 1200, QUEUED_MS_MAX = 3500 };
 
 /* A request to a node, and its reply. */
 struct region_exchange {

@@ -11,6 +11,7 @@ add_library(pl_engine_region STATIC
   message.c
   news.c
   notes.c
+  pull.c
   quiet.c
   regions.c
   serve.c

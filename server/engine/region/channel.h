@@ -5,8 +5,8 @@
 #include "engine/region/flow.h"
 
 /**
- * Both ends of a channel: the leader of a partition pulls one arc of one other incarnation, its source, and any node there
- * answers. The next pull leaves when a reply arrives, so a reply is applied while the next one travels.
+ * The receiving end of a channel: the leader of a partition pulls one arc of one other incarnation, its source, and any node there
+ * answers (pull.h). The next pull leaves when a reply arrives, so a reply is applied while the next one travels.
  *
  *     load the position ─▸ pull ┄▸ reply ─▸ apply each page ┄▸ position
  *                           ▴────────┘
@@ -38,11 +38,5 @@ struct pl_region_channel_totals {
 /** Of the channels from one incarnation. */
 struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
                                                        uint64_t incarnation);
-
-/** The first step of PULL. */
-void pl_region_serve_pull(struct pl_flow *flow);
-
-/** True: the flow has failed, because this incarnation may not pull from the table, which is global. */
-bool pl_region_refuses_puller(struct pl_flow *flow, uint64_t incarnation);
 
 #endif

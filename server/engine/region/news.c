@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/news.h"
 
-#include "engine/region/channel.h"
 #include "engine/region/lifecycle.h"
+#include "engine/region/pull.h"
 
 #include <sys/param.h>
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/serve.h"
 
-#include "engine/region/channel.h"
 #include "engine/region/commands.h"
 #include "engine/region/list.h"
 #include "engine/region/membership.h"
 #include "engine/region/news.h"
+#include "engine/region/pull.h"
 #include "engine/region/quiet.h"
 #include "engine/region/verify.h"
 #include "engine/region/wait.h"
