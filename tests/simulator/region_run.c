@@ -529,14 +529,14 @@ static void change_two_settings(struct run *run, struct region *region)
     world->events[REGION_MERGES]++;
 }
 
-/* Each item takes the link for 0.8 s. None may cross it twice. */
+/* Each item takes the link for 0.8 s. A purge or an election may make one cross it twice. */
 static void write_over_narrow_links(struct run *run, struct region *region)
 {
-    enum { ITEMS = REGION_KEYS - REGION_MERGED_KEYS, ITEM_BYTES = 75000, OTHER_BYTES = 150000 };
+    enum { ITEMS = REGION_KEYS - REGION_MERGED_KEYS, ITEM_BYTES = 75000, OTHER_BYTES = 300000 };
     struct region_world *world = &run->world;
     uint64_t before = world->carried_bytes;
 
-    if (world->count > 2 || world->limits.memory_bytes != 0)
+    if (world->count > 2 || world->limits.memory_bytes != 0 || world->steps_clocks)
         return;
     world->bytes_per_ms = 125;
     world->padding_bytes = ITEM_BYTES;

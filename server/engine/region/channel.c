@@ -479,8 +479,11 @@ static void give_turns(struct pl_regions *regions, int region)
     }
 }
 
+/* The horizon may have risen meanwhile, as during a long poll. */
 static void wake(struct channel *channel)
 {
+    if (channel->is_idle && channel->arrivals[0].call == NULL)
+        channel->is_loaded = false;
     channel->was_idle = channel->was_idle || channel->is_idle;
     channel->is_idle = channel->is_polled = false;
 }
