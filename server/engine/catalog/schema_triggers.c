@@ -18,10 +18,10 @@ static bool omits(const struct pl_table *definition, const struct pl_trigger *tr
     return true;
 }
 
-int pl_schema_check_omitted_triggers(const struct pl_catalog *catalog, const struct pl_table *current,
+int pl_schema_check_omitted_triggers(pl_feature_set features, const struct pl_table *current,
                                      const struct pl_table *definition, struct pl_reason *why)
 {
-    bool has_feature = (catalog->features & PL_FEATURE_RELEASE_7) != 0;
+    bool has_feature = (features & PL_FEATURE_RELEASE_7) != 0;
 
     if (definition->dropped_trigger_count > 0 && !has_feature)
         return pl_reason_set(why, PL_EINVALID,

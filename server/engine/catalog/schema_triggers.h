@@ -10,10 +10,10 @@
  */
 
 /**
- * PL_EINVALID: the definition omits or drops a trigger although the catalog lacks PL_FEATURE_RELEASE_7, or it omits a trigger and its
+ * PL_EINVALID: the definition omits or drops a trigger although the database's `features` lack PL_FEATURE_RELEASE_7, or it omits a trigger and its
  * stream. `current` is NULL for a new table.
  */
-int pl_schema_check_omitted_triggers(const struct pl_catalog *catalog, const struct pl_table *current,
+int pl_schema_check_omitted_triggers(pl_feature_set features, const struct pl_table *current,
                                      const struct pl_table *definition, struct pl_reason *why);
 
 /**

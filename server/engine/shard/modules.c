@@ -103,7 +103,7 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
     const struct pl_table *definition = pl_table_script_definition(module);
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
     struct pl_reason problem;
-    int rc = pl_schema_check_omitted_triggers(pl_shard_catalog(shard), current, definition, &problem);
+    int rc = pl_schema_check_omitted_triggers(pl_shard_features(shard), current, definition, &problem);
 
     if (rc != 0)
         return locate(module, "triggers", rc, &problem, why);

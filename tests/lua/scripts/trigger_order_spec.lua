@@ -19,6 +19,7 @@ local WELCOME = [[welcome = { retries = 0, run = function(records, db)
 
 local MODULES = {
   ["out.lua"] = 'return { table = "Out", partition_key = "Id:S" }',
+  ["older.lua"] = 'return { table = "Older", partition_key = "Id:S", triggers = { never_there = "drop" } }',
   ["prices.lua"] = PRICES,
   ["people.lua"] = PEOPLE:format(STREAM, WELCOME),
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "base/feature.h"
 #include "engine/execute/dead_letter.h"
 #include "engine/records/change.h"
 #include "engine/records/left_out.h"
@@ -641,11 +642,12 @@ static void a_trigger_that_is_gone_leaves_no_count_of_letters(void)
         "return { table = \"Things\", partition_key = \"P:S\", stream = \"keys_only\","
         " triggers = { t = { run = function() end } } }";
     static const char *const without =
-        "return { table = \"Things\", partition_key = \"P:S\", stream = \"keys_only\" }";
+        "return { table = \"Things\", partition_key = \"P:S\", triggers = { t = \"drop\" } }";
     struct rig r;
     uint32_t id;
 
     start(&r);
+    CHECK(pl_datadir_add_features(r.dir, PL_FEATURE_RELEASE_7, &r.why) == 0);
     load(&r, with);
     take_tables(&r);
     id = r.tables->tables[0]->triggers[0].id;
