@@ -32,7 +32,7 @@ return {
     -- It only reads, so a client can subscribe to it.
     conversation = {
       args = { room = ROOM },
-      result = { type = "L", of = { type = "M", fields = { Number = "N", Name = "S", Text = "S" } } },
+      result = { type = "L", of = { type = "M", fields = { Room = "S", Number = "N", Name = "S", Text = "S" } } },
       run = function(db, args) return newest(db, args.room, SHOWN) end,
     },
   },
