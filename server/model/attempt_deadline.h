@@ -7,8 +7,6 @@
 /**
  * A request with a token may have a *deadline*: the database's time, in milliseconds since 1970, after which it must not commit.
  * docs/internals/deadlines.md explains why that makes a client's retries safe. The deadline is no part of the request's digest.
- *
- * It travels in fields of `asked.walk`, which an older release ignores in such a request.
  */
 enum { PL_DEADLINE_AHEAD_MS_MAX = 15 * 60 * 1000 };
 
@@ -20,13 +18,12 @@ static inline uint64_t pl_attempt_deadline_ms(const struct pl_operation *op)
 {
     if (!pl_operation_has_token(op) && op->name != PL_OP_LOCATE_TOKEN)
         return 0;
-    return (uint64_t)op->asked.walk.segment_count << 32 | op->asked.walk.page_bytes;
+    return op->asked.call.deadline_ms;
 }
 
 static inline void pl_attempt_set_deadline_ms(struct pl_operation *op, uint64_t deadline_ms)
 {
-    op->asked.walk.segment_count = (uint32_t)(deadline_ms >> 32);
-    op->asked.walk.page_bytes = (uint32_t)deadline_ms;
+    op->asked.call.deadline_ms = deadline_ms;
 }
 
 /** Read a client's decimal number. 0: it is no deadline. */

@@ -6,7 +6,7 @@
 #include "model/operation.h"
 
 /**
- * A CALL whose procedure may use db:wait(). Its options travel in fields of `asked.walk`, which an older release ignores in a CALL.
+ * A CALL whose procedure may use db:wait().
  *
  * A call that wants to wait, but cannot stay where it is, is *interrupted*: it fails with PL_EINPROGRESS and PL_WORDS_CALL_WAITS, and
  * has done nothing. The node that the client has asked then starts it again, so no client sees that error.
@@ -39,37 +39,37 @@ static inline int pl_call_wait_parse(struct pl_bytes digits, uint32_t unit_ms, u
 /** For how long the operation may wait. 0 for all but such a call. */
 static inline uint32_t pl_call_wait_ms(const struct pl_operation *op)
 {
-    return op->name == PL_OP_CALL ? op->asked.walk.limit : 0;
+    return op->name == PL_OP_CALL ? op->asked.call.wait_ms : 0;
 }
 
 static inline void pl_call_set_wait_ms(struct pl_operation *call, uint32_t wait_ms)
 {
-    call->asked.walk.limit = wait_ms;
+    call->asked.call.wait_ms = wait_ms;
 }
 
 /**
  * The *working time* of such a call that has its reply: its time at the node that has run it, without the time in which
- * it was parked. It travels in a field that an older release ignores in a CALL. 0: it is not known.
+ * it was parked. 0: it is not known.
  */
 static inline uint64_t pl_call_working_ns(const struct pl_operation *call)
 {
-    return call->reply.scanned;
+    return call->reply.call.working_ns;
 }
 
 static inline void pl_call_set_working_ns(struct pl_operation *call, uint64_t working_ns)
 {
-    call->reply.scanned = working_ns;
+    call->reply.call.working_ns = working_ns;
 }
 
 /** Ask for an interruption if the call has reached a group that lacks its key, so that the sender can choose a better one. */
 static inline void pl_call_allow_redirect(struct pl_operation *call)
 {
-    call->asked.walk.has_segment = true;
+    call->asked.call.allows_redirect = true;
 }
 
 static inline bool pl_call_allows_redirect(const struct pl_operation *call)
 {
-    return call->asked.walk.has_segment;
+    return call->asked.call.allows_redirect;
 }
 
 #endif

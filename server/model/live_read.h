@@ -9,21 +9,18 @@
  * Its `reply.result` is an *update*, whose version begins with a hash of the rest:
  *
  *     {"version":..,"result":..}    {"version":..,"refusal":{"message":..,"code":..,"data":..}}    {"version":..}
- *
- * Like a call's wait, it travels in fields of `asked.walk`. An older release refuses `looks_ahead` in a CALL, so it never
- * runs a live read as a plain call.
  */
 enum { PL_LIVE_HASH_DIGITS = 32, PL_LIVE_VERSION_BYTES_MAX = 64 };
 
 static inline bool pl_call_is_live(const struct pl_operation *op)
 {
-    return op->name == PL_OP_CALL && op->asked.walk.looks_ahead;
+    return op->name == PL_OP_CALL && op->asked.call.is_live;
 }
 
 /** The version that the client has. Empty: none. */
 static inline struct pl_bytes pl_live_read_seen(const struct pl_operation *call)
 {
-    return call->asked.walk.index_name;
+    return call->asked.call.seen;
 }
 
 /** The part of that version which says whether a result is new. */
@@ -37,8 +34,8 @@ static inline struct pl_bytes pl_live_read_seen_hash(const struct pl_operation *
 /** Make the call a live read. `seen` must be UTF-8, and live as long as the call. */
 static inline void pl_live_read_set_seen(struct pl_operation *call, struct pl_bytes seen)
 {
-    call->asked.walk.looks_ahead = true;
-    call->asked.walk.index_name = seen;
+    call->asked.call.is_live = true;
+    call->asked.call.seen = seen;
 }
 
 /*
@@ -49,7 +46,7 @@ static inline void pl_live_read_set_seen(struct pl_operation *call, struct pl_by
 /** 1 + the partition to which the call was redirected, or 0. */
 static inline uint32_t pl_live_read_target(const struct pl_operation *call)
 {
-    return call->asked.walk.segment;
+    return call->asked.call.target;
 }
 
 static inline bool pl_live_read_allows_redirect(const struct pl_operation *call)
@@ -60,16 +57,16 @@ static inline bool pl_live_read_allows_redirect(const struct pl_operation *call)
 /** Name the partition in the reply of an interrupted call. */
 static inline void pl_live_read_redirect(struct pl_operation *call, uint16_t partition)
 {
-    call->reply.count = partition + 1U;
+    call->reply.call.redirect = partition + 1U;
 }
 
 /** If the operation's reply is a redirect, make that partition its target, and return true. */
 static inline bool pl_live_read_take_redirect(struct pl_operation *op, uint32_t partition_count)
 {
-    if (!pl_call_is_live(op) || !pl_call_is_interrupted(op) || op->reply.count == 0 ||
-        op->reply.count > partition_count)
+    if (!pl_call_is_live(op) || !pl_call_is_interrupted(op) || op->reply.call.redirect == 0 ||
+        op->reply.call.redirect > partition_count)
         return false;
-    op->asked.walk.segment = (uint32_t)op->reply.count;
+    op->asked.call.target = op->reply.call.redirect;
     return true;
 }
 

@@ -232,6 +232,17 @@ struct pl_asked {
         enum pl_select select;
     } walk;
 
+    /* CALL. A TRANSACT_WRITE and a LOCATE_TOKEN have only the deadline. */
+    struct pl_asked_call {
+        uint64_t deadline_ms; /* see attempt_deadline.h */
+        uint32_t wait_ms;     /* for how long the procedure may use db:wait(): see call_wait.h */
+        uint32_t target;      /* of a live read: 1 + the partition to which it was redirected, or 0 */
+        struct pl_bytes seen; /* of a live read: the version that its client has; empty: none */
+        bool is_live;         /* see live_read.h */
+        /* Interrupt it in a group that lacks its key, so that the sender can choose a better one. */
+        bool allows_redirect;
+    } call;
+
     /* Of one operation each. */
     union {
         struct {
@@ -382,6 +393,11 @@ struct pl_reply {
     bool has_collection; /* a write to a table with local indexes: what shares the item's partition key */
     uint16_t token_home; /* 1 + the home of the token; 0: it was not looked up, or there are no pointers */
     uint64_t collection_bytes;
+    struct pl_reply_call {
+        /* Of a call that may wait: its time at the node that has run it, while it was not parked. 0: unknown. */
+        uint64_t working_ns;
+        uint32_t redirect; /* of an interrupted live read: 1 + the partition of its first query, or 0 */
+    } call;
 };
 
 /** A stream's record as RECORDS gives it; engine/records/stream.h has the stored form. Views are good as long as a row's. */

@@ -280,6 +280,10 @@ static void put_result(struct pl_buf *out, const struct pl_operation *request, c
         reply->item = *reply->duplicate;
     else if (reply->rc == PL_EREJECTED)
         pl_reason_details(reply->why, reply->rc, &reply->item);
+    if (op->name == PL_OP_CALL) { /* `reply.call` has the places where 0.6.0 expects it */
+        reply->count = reply->call.redirect;
+        reply->scanned = reply->call.working_ns;
+    }
     reply->last_key = item_if(reply->has_last_key, reply->last_key);
     if (request->asked.report == PL_CAPACITY_NONE || reply->capacity.index_count == 0)
         reply->capacity = (struct pl_capacity){ .table_halves = pl_capacity_total(&reply->capacity),
@@ -398,6 +402,10 @@ static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables
     if (op->reply.has_item && op->reply.rc == PL_EREJECTED)
         take_refusal(r, &op->reply);
     op->reply.has_last_key = op->reply.last_key.bytes.data != NULL;
+    if (op->name == PL_OP_CALL) {
+        op->reply.call = (struct pl_reply_call){ result.reply.scanned, (uint32_t)result.reply.count };
+        op->reply.count = op->reply.scanned = 0;
+    }
     pl_wire_require(r, op->name != PL_OP_SEARCH || pl_hits_are_valid(op->reply.text), "a hit is malformed");
     pl_wire_require(r, op->reply.unprocessed <= op->child_count, "it leaves out more than was asked for");
     if (pl_wire_require(r, is_known(op->reply.rc), "it has an unknown error code") && tables != NULL &&

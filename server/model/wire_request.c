@@ -223,7 +223,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.walk.legacy), .max = 1 },
     { MEMBER(asked.walk.of_statement), .max = 1 },
     { MEMBER(asked.walk.filters_entries), .max = 1 },
-    /* A scan's page would not end. For a CALL, see live_read.h. */
+    /* A scan's page would not end. For a CALL, see walk_of_call(). */
     { MEMBER(asked.walk.looks_ahead), .max = 1, .operations = OP(QUERY) | OP(CALL) },
     { MEMBERS(asked.walk.key_conditions, asked.walk.key_condition_count), .put = put_key_conditions,
       .take = take_key_conditions },
@@ -325,13 +325,51 @@ static const struct pl_operation *previous_of(const struct pl_operation *op, uin
     return child == 0 ? op : &op->children[child - 1];
 }
 
+static bool has_call_fields(const struct pl_operation *op)
+{
+    return ((OP(CALL) | OP(TRANSACT_WRITE) | OP(LOCATE_TOKEN)) >> op->name & 1) != 0;
+}
+
+/* On the wire, `asked.call` has the places of `asked.walk`, where 0.6.0 expects it. */
+static struct pl_asked_walk walk_of_call(const struct pl_asked_call *call)
+{
+    return (struct pl_asked_walk){ .segment_count = (uint32_t)(call->deadline_ms >> 32),
+                                   .page_bytes = (uint32_t)call->deadline_ms,
+                                   .limit = call->wait_ms,
+                                   .segment = call->target,
+                                   .index_name = call->seen,
+                                   .looks_ahead = call->is_live,
+                                   .has_segment = call->allows_redirect };
+}
+
+static struct pl_asked_call call_of_walk(const struct pl_asked_walk *walk)
+{
+    return (struct pl_asked_call){ .deadline_ms = (uint64_t)walk->segment_count << 32 | walk->page_bytes,
+                                   .wait_ms = walk->limit,
+                                   .target = walk->segment,
+                                   .seen = walk->index_name,
+                                   .is_live = walk->looks_ahead,
+                                   .allows_redirect = walk->has_segment };
+}
+
+static void put_call(struct pl_buf *out, const struct pl_operation *op)
+{
+    struct pl_operation sent = *op;
+
+    sent.asked.walk = walk_of_call(&op->asked.call);
+    pl_wire_put_fields(out, &layout, op->name, &sent, NULL);
+}
+
 void pl_wire_write_request(const struct pl_operation *op, struct pl_buf *out)
 {
     uint32_t kind = kind_number(op->name);
 
     PL_ASSERT(kind < KIND_COUNT && pl_wire_carries(op));
     pl_wire_put_number(out, kind);
-    pl_wire_put_fields(out, &layout, op->name, op, NULL);
+    if (has_call_fields(op))
+        put_call(out, op);
+    else
+        pl_wire_put_fields(out, &layout, op->name, op, NULL);
     if (kinds[kind].children != 0)
         pl_wire_put_number(out, op->child_count);
     for (uint32_t i = 0; i < op->child_count; i++) {
@@ -386,5 +424,9 @@ int pl_wire_read_request(struct pl_bytes bytes, struct pl_operation *op, struct 
     kind = take_operation(&r, ~OP(CONDITION_CHECK), op, NULL);
     if (kind->children != 0)
         take_children(&r, kind, op);
+    if (has_call_fields(op)) {
+        op->asked.call = call_of_walk(&op->asked.walk);
+        op->asked.walk = (struct pl_asked_walk){ 0 };
+    }
     return pl_wire_finish(&r, "request", why);
 }

@@ -557,6 +557,29 @@ static void results_and_read_sets_travel(void)
     pl_operation_deinit(&received);
 }
 
+static void the_fields_of_a_call_travel(void)
+{
+    const struct pl_asked_call given = { .deadline_ms = UINT64_C(1767225600000),
+                                         .wait_ms = 500,
+                                         .target = 3,
+                                         .seen = pl_str("version"),
+                                         .is_live = true,
+                                         .allows_redirect = true };
+    struct pl_operation op, received;
+    const struct pl_asked_call *call = &received.asked.call;
+
+    pl_operation_init(&received, PL_OP_GET);
+    pl_operation_init(&op, PL_OP_CALL);
+    op.asked = (struct pl_asked){ .procedure = pl_str("p"), .token = pl_str("t"), .call = given };
+    exchange(&op, &received, (struct pl_reply){ .call = { .working_ns = 7, .redirect = 9 } });
+    CHECK(call->deadline_ms == given.deadline_ms && call->wait_ms == 500 && call->target == 3);
+    CHECK(pl_bytes_equal(call->seen, given.seen) && call->is_live && call->allows_redirect);
+    CHECK(received.asked.walk.limit == 0 && received.asked.walk.index_name.len == 0);
+    CHECK(op.reply.call.working_ns == 7 && op.reply.call.redirect == 9 && op.reply.count == 0);
+    pl_operation_deinit(&op);
+    pl_operation_deinit(&received);
+}
+
 static const char *member(const char *name, char out[512])
 {
     const char *at = strstr(answers[1].data, name);
@@ -791,6 +814,7 @@ int main(void)
     RUN(the_largest_trees_and_values_travel);
     RUN(what_the_children_of_a_batch_share_travels_once);
     RUN(results_and_read_sets_travel);
+    RUN(the_fields_of_a_call_travel);
     RUN(a_request_without_memory_is_refused);
     RUN(random_requests_get_the_same_answers);
     RUN(open_and_closed_streams_are_read);
