@@ -118,7 +118,7 @@ static int next_update(lua_State *L)
     for (int i = DB; i <= WAIT_MS; i++)
         lua_pushvalue(L, lua_upvalueindex(i));
     call = pl_call_begin(L, DB, PL_OP_CALL);
-    pl_call_set_wait_ms(call->op, (uint32_t)lua_tointeger(L, WAIT_MS));
+    call->op->asked.call.wait_ms = (uint32_t)lua_tointeger(L, WAIT_MS);
     args.data = lua_tolstring(L, ARGS, &args.len);
     args = pl_arena_copy(&call->op->arena, args);
     rc = args.data == NULL ? PL_ENOMEM : pl_item_check(args, &call->op->asked.item);

@@ -30,7 +30,7 @@ void pl_sleeper_deinit(struct pl_sleeper *sleeper);
 
 /**
  * Release the lock, sleep, and take it again. Returns early for no reason now and then. False when it is `until`
- * (a pl_deadline_in(), or NULL: for ever).
+ * (a pl_timed_wait_end(), or NULL: for ever).
  */
 bool pl_sleeper_sleep(struct pl_sleeper *sleeper, pthread_mutex_t *lock, const struct timespec *until);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/heap.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include <malloc.h>
 
@@ -32,7 +32,7 @@ void pl_heap_tick(struct pl_heap *heap, uint32_t tick_ms)
     heap->idle_ticks = cpu_ns - heap->cpu_ns < tick_ms * PL_MS_NS / IDLE_DIVISOR ? heap->idle_ticks + 1 : 0;
     heap->cpu_ns = cpu_ns;
     if (heap->idle_ticks < IDLE_MS / tick_ms ||
-        !pl_deadline_passed(cpu_ns, heap->trimmed_ns, TRIM_AFTER_CPU_MS))
+        !pl_timed_wait_passed(cpu_ns, heap->trimmed_ns, TRIM_AFTER_CPU_MS))
         return;
     heap->trimmed_ns = cpu_ns;
 #ifdef __GLIBC__

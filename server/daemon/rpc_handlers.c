@@ -83,7 +83,7 @@ static bool may_leave(struct pl_request *request)
     if (pl_operation_kind(request->op.name) == PL_OPERATION_READ)
         return true;
     if (request->op.name == PL_OP_CALL)
-        pl_call_set_wait_ms(&request->op, 0); /* it would hold up the writes after it */
+        request->op.asked.call.wait_ms = 0; /* it would hold up the writes after it */
     *(state_of(c)->writes == NULL ? &state_of(c)->writes : state_of(c)->writes_end) = request;
     state_of(c)->writes_end = &request->next;
     return state_of(c)->writes == request;
@@ -106,8 +106,8 @@ static void line_done(struct pl_request *request)
     pl_request_leave(next);
 }
 
-/* In a ring the data may spread at any time, and then a scattered write would overtake a parked one. */
-static bool may_park(struct pl_rpc_server *c, const struct pl_verb *verb)
+/* In a ring the data may spread at any time, and then a scattered write would overtake a cold one. */
+static bool may_be_cold(struct pl_rpc_server *c, const struct pl_verb *verb)
 {
     const struct pl_operation_sequence *writes = pl_rpc_server_sequence(c, PL_OP_PUT);
 
@@ -118,7 +118,7 @@ static bool may_park(struct pl_rpc_server *c, const struct pl_verb *verb)
     return !pl_role_is_ring(pl_rpc_server_port(c)->role) || (writes != NULL && writes->first != NULL);
 }
 
-/* Reads are not deferred: unless it is parked, each is answered before the next begins, so unsent replies can hold the link in time. */
+/* Reads are not deferred: unless it is set aside, each is answered before the next begins, so unsent replies can hold the link in time. */
 static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_line *line,
                      struct pl_bytes body)
 {
@@ -139,7 +139,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     request->is_broadcast = pl_rpc_server_term(c) == PL_RPC_ANY_TERM;
     request->link = pl_rpc_server_link(c);
     request->rows = pl_rpc_server_out(c);
-    request->may_park = may_park(c, line->verb);
+    request->may_be_cold = may_be_cold(c, line->verb);
     request->done = line_done;
     request->may_leave = may_leave;
     request->owner = c;
@@ -253,10 +253,10 @@ static void call_done(struct pl_api_call *call)
     release_call(c, served);
 }
 
-static void check_parked_call(struct pl_api_call *call)
+static void check_cold_call(struct pl_api_call *call)
 {
-    pl_rpc_server_check_parked(pl_container_of(call, struct served_call, call)->connection, &call->dynamo.op,
-                               NULL);
+    pl_rpc_server_check_cold(pl_container_of(call, struct served_call, call)->connection, &call->dynamo.op,
+                             NULL);
 }
 
 static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
@@ -277,7 +277,7 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
     served->call.loop = pl_rpc_server_loop(c);
     served->call.clock = pl_clock_system();
     served->call.done = call_done;
-    served->call.check_parked = check_parked_call;
+    served->call.check_cold = check_cold_call;
     pl_rpc_server_hold(c, served->call.asked.body.len);
     sync_once(c);
     pl_api_call_run(&served->call);

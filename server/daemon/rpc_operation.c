@@ -116,7 +116,7 @@ static void resume(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
 
-    pl_rpc_server_check_parked(request->owner, op, &request->waiting);
+    pl_rpc_server_check_cold(request->owner, op, &request->waiting);
     pl_request_end_hold(request, request->frame_bytes);
     run(request);
 }

@@ -21,11 +21,6 @@ static inline uint64_t pl_attempt_deadline_ms(const struct pl_operation *op)
     return op->asked.call.deadline_ms;
 }
 
-static inline void pl_attempt_set_deadline_ms(struct pl_operation *op, uint64_t deadline_ms)
-{
-    op->asked.call.deadline_ms = deadline_ms;
-}
-
 /** Read a client's decimal number. 0: it is no deadline. */
 static inline uint64_t pl_attempt_deadline_parse(struct pl_bytes digits)
 {

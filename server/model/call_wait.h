@@ -42,34 +42,4 @@ static inline uint32_t pl_call_wait_ms(const struct pl_operation *op)
     return op->name == PL_OP_CALL ? op->asked.call.wait_ms : 0;
 }
 
-static inline void pl_call_set_wait_ms(struct pl_operation *call, uint32_t wait_ms)
-{
-    call->asked.call.wait_ms = wait_ms;
-}
-
-/**
- * The *working time* of such a call that has its reply: its time at the node that has run it, without the time in which
- * it was parked. 0: it is not known.
- */
-static inline uint64_t pl_call_working_ns(const struct pl_operation *call)
-{
-    return call->reply.call.working_ns;
-}
-
-static inline void pl_call_set_working_ns(struct pl_operation *call, uint64_t working_ns)
-{
-    call->reply.call.working_ns = working_ns;
-}
-
-/** Ask for an interruption if the call has reached a group that lacks its key, so that the sender can choose a better one. */
-static inline void pl_call_allow_redirect(struct pl_operation *call)
-{
-    call->asked.call.allows_redirect = true;
-}
-
-static inline bool pl_call_allows_redirect(const struct pl_operation *call)
-{
-    return call->asked.call.allows_redirect;
-}
-
 #endif

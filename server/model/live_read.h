@@ -17,16 +17,10 @@ static inline bool pl_call_is_live(const struct pl_operation *op)
     return op->name == PL_OP_CALL && op->asked.call.is_live;
 }
 
-/** The version that the client has. Empty: none. */
-static inline struct pl_bytes pl_live_read_seen(const struct pl_operation *call)
-{
-    return call->asked.call.seen;
-}
-
-/** The part of that version which says whether a result is new. */
+/** The part of the client's version which says whether a result is new. */
 static inline struct pl_bytes pl_live_read_seen_hash(const struct pl_operation *call)
 {
-    struct pl_bytes seen = pl_live_read_seen(call);
+    struct pl_bytes seen = call->asked.call.seen;
 
     return seen.len > PL_LIVE_HASH_DIGITS ? pl_bytes(seen.data, PL_LIVE_HASH_DIGITS) : seen;
 }
@@ -43,15 +37,9 @@ static inline void pl_live_read_set_seen(struct pl_operation *call, struct pl_by
  * partition. The sender follows one such *redirect*.
  */
 
-/** 1 + the partition to which the call was redirected, or 0. */
-static inline uint32_t pl_live_read_target(const struct pl_operation *call)
-{
-    return call->asked.call.target;
-}
-
 static inline bool pl_live_read_allows_redirect(const struct pl_operation *call)
 {
-    return call->asked.run.epochs.len > 0 && pl_live_read_target(call) == 0;
+    return call->asked.run.epochs.len > 0 && call->asked.call.target == 0;
 }
 
 /** Name the partition in the reply of an interrupted call. */

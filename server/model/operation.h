@@ -420,7 +420,7 @@ typedef int (*pl_reply_record_fn)(struct pl_operation *op, const struct pl_reply
 /** The operation has its reply. Called exactly once, on the thread that submitted it. */
 typedef void (*pl_done_fn)(struct pl_operation *op);
 
-/** Operations that must begin in their order, such as those of one connection. It lists those that are parked. Zeroes: none. */
+/** Operations that must begin in their order, such as those of one connection. It lists those that are cold. Zeroes: none. */
 struct pl_operation_sequence {
     struct pl_operation *first, *last;
 };
@@ -458,7 +458,7 @@ struct pl_operation {
     pl_reply_record_fn record;
     pl_done_fn done; /* may be NULL when the caller runs the operation inline */
     void *owner;     /* a connection's request, a Lua call */
-    /** With this, the operation may be parked (node/router/parking.h). It must call pl_router_run() again, and handle its result. */
+    /** With this, a cold operation may be set aside (node/router/cold_queue.h). It must call pl_router_run() again, and handle its result. */
     void (*resume)(struct pl_operation *op);
     struct pl_operation_sequence *sequence; /* may be NULL */
     const atomic_bool *is_abandoned; /* once this is true, a SEARCH ends with PL_ECLOSED; may be NULL */
@@ -466,7 +466,7 @@ struct pl_operation {
     /* While it travels. */
     uint32_t holds; /* besides its batch, how many things its reply waits for (engine/shard/pipeline.h) */
     struct pl_operation *next;
-    struct pl_parked *parked;
+    struct pl_cold_state *cold;
     void *origin; /* the way back: set and read by the code that carries it to its shard */
 
     /*

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/advance.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/maintain.h"
 #include "node/internal.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/digest.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/heads.h"
 #include "engine/shard/health.h"
@@ -40,7 +40,7 @@ static void set_flag(struct pinning *pinning, bool *flag)
 
 static bool await_flag(struct pinning *pinning, const bool *flag)
 {
-    struct timespec until = pl_deadline_in(IDLE_MS * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(IDLE_MS * PL_MS_NS);
     bool is_set;
 
     pthread_mutex_lock(&pinning->lock);
@@ -119,7 +119,7 @@ static void pin_at(struct pl_driver *driver, uint64_t entry, struct pl_snapshot 
 
     answer->status = PL_DIGEST_BEHIND;
     pthread_mutex_init(&pinning.lock, NULL);
-    pl_deadline_cond_init(&pinning.changed);
+    pl_timed_wait_cond_init(&pinning.changed);
     pl_driver_run(driver, &pinning.begin);
     if (!await_entry(&pinning, driver)) {
         pl_driver_run(driver, &pinning.cancel);

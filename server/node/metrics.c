@@ -227,7 +227,7 @@ static void read_threads(struct pl_replica *replica, double *values)
     values[PL_METRIC_SUM_sync_ms] = (double)times.syncs.sum_ns / 1e6;
     values[PL_METRIC_SUM_checkpoint_ms] = (double)times.checkpoint_ns / 1e6;
     values[PL_METRIC_SUM_backpressure_ms] = (double)times.paced_ns / 1e6;
-    values[PL_METRIC_SUM_cold_requests] = (double)pl_fetcher_count(replica->fetcher);
+    values[PL_METRIC_SUM_cold_requests] = (double)pl_cold_loader_count(replica->loader);
     if (replica->lease != NULL)
         values[PL_METRIC_LARGEST_lag_ms] = (double)pl_driver_behind_ms(replica->driver);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/node_instance.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/internal.h"
 
 #include <sys/stat.h>

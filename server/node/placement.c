@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/placement.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/internal.h"
 #include "storage/ring/local.h"
 
@@ -33,7 +33,7 @@ static bool has_failed_within(struct pl_placement *placement, uint32_t ms)
 {
     uint64_t failed_ns = atomic_load(&placement->failed_ns);
 
-    return failed_ns != 0 && !pl_deadline_passed(now_ns(placement), failed_ns, ms);
+    return failed_ns != 0 && !pl_timed_wait_passed(now_ns(placement), failed_ns, ms);
 }
 
 /* A slow backup can keep the old replica open for long, and no new one can be opened meanwhile. */
@@ -41,7 +41,7 @@ static bool is_stuck(struct pl_placement *placement)
 {
     uint64_t begun_ns = atomic_load(&placement->is_working) ? atomic_load(&placement->begun_ns) : 0;
 
-    return begun_ns != 0 && pl_deadline_passed(now_ns(placement), begun_ns, STUCK_MS);
+    return begun_ns != 0 && pl_timed_wait_passed(now_ns(placement), begun_ns, STUCK_MS);
 }
 
 bool pl_node_cannot_place(struct pl_node *node)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/reload_report.h"
 #include "node/reload_trials.h"
 

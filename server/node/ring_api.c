@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include <stdlib.h>
 
@@ -162,7 +162,7 @@ void pl_host_serve_ring(struct pl_host *host, struct pl_shard *shard)
         send_rpc(host->node, rpc);
         pl_group_rpc_free(rpc);
     }
-    if (!has_news && !pl_deadline_passed(now_ns, host->report_ns, REPORT_MS))
+    if (!has_news && !pl_timed_wait_passed(now_ns, host->report_ns, REPORT_MS))
         return;
     report = pl_shard_report(shard);
     host->report_ns = now_ns;

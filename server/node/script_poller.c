@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/script_poller.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/script/settings.h"
 #include "node/replica/driver.h"
 #include "node/script_folder.h"
@@ -70,7 +70,7 @@ static void compare_files(struct pl_script_poller *poller)
 /* False: the poller is stopping. */
 static bool pause_for(struct pl_script_poller *poller, uint64_t ns)
 {
-    struct timespec until = pl_deadline_in(ns);
+    struct timespec until = pl_timed_wait_end(ns);
     bool goes_on;
 
     pthread_mutex_lock(&poller->lock);
@@ -121,7 +121,7 @@ int pl_script_poller_start(const struct pl_engine_settings *settings, uint32_t p
                                          .pause_ms = pause_ms,
                                          .has_news = changed == NULL };
     pthread_mutex_init(&poller->lock, NULL);
-    pl_deadline_cond_init(&poller->wake);
+    pl_timed_wait_cond_init(&poller->wake);
     poller->reported_hash = poller->last_hash = read_files(settings, &poller->modules);
     rc = pl_driver_thread(&poller->thread, "pl-watch", run, poller);
     if (rc != 0) {

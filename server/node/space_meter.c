@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/space_meter.h"
 
-#include "base/deadline.h"
 #include "base/machine.h"
 #include "base/prometheus.h"
 #include "base/sleeper.h"
+#include "base/timed_wait.h"
 #include "model/json/tree.h"
 #include "model/json/writer.h"
 #include "node/internal.h"
@@ -396,7 +396,7 @@ static void measure(struct pl_space_meter *meter)
 /* False: the thread must end. */
 static bool pause_briefly(struct pl_space_meter *meter, uint64_t pause_ms)
 {
-    struct timespec until = pl_deadline_in(pause_ms * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(pause_ms * PL_MS_NS);
 
     pthread_mutex_lock(&meter->lock);
     while (!atomic_load(&meter->stops) && pl_sleeper_sleep(&meter->sleeper, &meter->lock, &until))

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream_reader.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/internal.h"
 #include "node/replica/stream_watch.h"
-#include "node/router/parking.h"
+#include "node/router/cold_queue.h"
 #include "node/stream/record_json.h"
 
 #include <stdlib.h>
@@ -25,8 +25,8 @@ struct pending {
     char words[];
 };
 
-/* Describes the reader's next read to the fetcher. It outlives a reader that is closed meanwhile. */
-struct parked_read {
+/* Describes the reader's next read to the loader. It outlives a reader that is closed meanwhile. */
+struct cold_read {
     struct pl_operation op;
     struct pl_stream_reader *reader; /* NULL: it was closed */
 };
@@ -42,57 +42,57 @@ struct pl_stream_reader {
     struct pl_buf keys, json;
     void (*ready)(void *state);
     void *state;
-    bool may_park;
+    bool may_be_cold;
     bool
-        has_fetched; /* its next read is not checked again, so that it gets on even if pages are evicted at once */
-    struct parked_read *parked; /* NULL: none */
+        has_loaded; /* its next read is not checked again, so that it gets on even if pages are evicted at once */
+    struct cold_read *cold; /* NULL: none */
 };
 
-static void free_parked(struct parked_read *parked)
+static void free_cold(struct cold_read *cold)
 {
-    pl_operation_deinit(&parked->op);
-    free(parked);
+    pl_operation_deinit(&cold->op);
+    free(cold);
 }
 
-static void fetched(struct pl_operation *op)
+static void loaded(struct pl_operation *op)
 {
-    struct parked_read *parked = pl_container_of(op, struct parked_read, op);
-    struct pl_stream_reader *reader = parked->reader;
-    bool has_fetched = op->parked->rc == 0;
+    struct cold_read *cold = pl_container_of(op, struct cold_read, op);
+    struct pl_stream_reader *reader = cold->reader;
+    bool has_loaded = op->cold->rc == 0;
 
-    free_parked(parked);
+    free_cold(cold);
     if (reader == NULL)
         return;
-    reader->parked = NULL;
-    reader->has_fetched = has_fetched;
+    reader->cold = NULL;
+    reader->has_loaded = has_loaded;
     reader->ready(reader->state);
 }
 
-static bool park_if_cold(void *state, const struct pl_stream_walk *walk, uint64_t after)
+static bool load_if_cold(void *state, const struct pl_stream_walk *walk, uint64_t after)
 {
     struct pl_stream_reader *reader = state;
     struct pl_router *router = pl_attachment_router(reader->attachment);
-    struct parked_read *parked =
-        !reader->has_fetched && pl_router_checks_next(router) ? malloc(sizeof *parked) : NULL;
+    struct cold_read *cold =
+        !reader->has_loaded && pl_router_checks_next(router) ? malloc(sizeof *cold) : NULL;
 
-    reader->has_fetched = false;
-    if (parked == NULL)
+    reader->has_loaded = false;
+    if (cold == NULL)
         return false;
-    pl_operation_init(&parked->op, PL_OP_RECORDS);
-    parked->op.asked.records.id = walk->stream_id;
-    parked->op.asked.records.partition = walk->partition;
-    parked->op.asked.records.from = PL_RECORDS_AFTER;
-    parked->op.asked.records.after = after;
-    parked->op.asked.walk.limit = PL_FEED_RECORDS_MAX;
-    parked->op.asked.walk.page_bytes = PL_READ_PAGE_BYTES_MAX - READ_BYTES - PL_FEED_EXTRA_BYTES;
-    parked->op.resume = fetched;
-    parked->reader = reader;
-    if (!pl_router_park_if_cold(router, walk->snapshot, &parked->op)) {
-        free_parked(parked);
+    pl_operation_init(&cold->op, PL_OP_RECORDS);
+    cold->op.asked.records.id = walk->stream_id;
+    cold->op.asked.records.partition = walk->partition;
+    cold->op.asked.records.from = PL_RECORDS_AFTER;
+    cold->op.asked.records.after = after;
+    cold->op.asked.walk.limit = PL_FEED_RECORDS_MAX;
+    cold->op.asked.walk.page_bytes = PL_READ_PAGE_BYTES_MAX - READ_BYTES - PL_FEED_EXTRA_BYTES;
+    cold->op.resume = loaded;
+    cold->reader = reader;
+    if (!pl_router_load_if_cold(router, walk->snapshot, &cold->op)) {
+        free_cold(cold);
         return false;
     }
-    reader->parked = parked;
-    pl_attachment_flush_parked(reader->attachment);
+    reader->cold = cold;
+    pl_attachment_flush_cold(reader->attachment);
     return true;
 }
 
@@ -153,7 +153,7 @@ static int begin(struct pl_stream_reader *reader, const struct pl_stream_reader_
     if (rc == 0)
         rc = pl_attachment_feed_source(reader->attachment, &source);
     source.partitions = options->partitions;
-    source.is_cold = reader->may_park ? park_if_cold : NULL;
+    source.is_cold = reader->may_be_cold ? load_if_cold : NULL;
     source.state = reader;
     if (rc == 0)
         rc = pl_feed_open(&source, table->stream_id, options->from, &reader->feed, why);
@@ -249,7 +249,7 @@ int pl_stream_reader_open(struct pl_attachment *attachment, const struct pl_stre
     reader->node = pl_attachment_node(attachment);
     reader->ready = options->ready;
     reader->state = options->state;
-    reader->may_park = options->may_park;
+    reader->may_be_cold = options->may_be_cold;
     reader->watch.notified = notified;
     rc = options->watermark != 0 ? 0 : begin(reader, options, why);
     if (options->watermark != 0 || (!newest && may_be_early(rc, options->from)))
@@ -271,8 +271,8 @@ void pl_stream_reader_close(struct pl_stream_reader *reader)
         pl_stream_watch_remove(&reader->watch);
     if (reader->pending != NULL)
         end_pending(reader);
-    if (reader->parked != NULL)
-        reader->parked->reader = NULL;
+    if (reader->cold != NULL)
+        reader->cold->reader = NULL;
     pl_feed_close(reader->feed);
     pl_table_unref(reader->table);
     pl_buf_deinit(&reader->keys);
@@ -330,12 +330,12 @@ static int read_feed(struct giving *giving, pl_feed_give_fn give, struct pl_stre
 {
     const struct pl_sequences *sequences = giving->reader->replica->sequences;
     bool ended = !pl_sequences_are_suspended(sequences) && has_ended(giving->reader);
-    int rc = giving->reader->parked != NULL
+    int rc = giving->reader->cold != NULL
                  ? 0
                  : pl_feed_read(giving->reader->feed, READ_BYTES, give, giving, &progress->more);
 
-    progress->is_parked = giving->reader->parked != NULL;
-    progress->more |= progress->is_parked;
+    progress->is_cold = giving->reader->cold != NULL;
+    progress->more |= progress->is_cold;
     progress->ended = rc == 0 && ended && !progress->more && !pl_sequences_are_suspended(sequences);
     return rc;
 }

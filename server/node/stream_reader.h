@@ -26,7 +26,7 @@ struct pl_stream_reader_options {
      */
     void (*ready)(void *state);
     void *state;
-    bool may_park; /* cold records are fetched on another thread, and then `ready` is called */
+    bool may_be_cold; /* cold records are loaded on another thread, and then `ready` is called */
 };
 
 /** PL_ENOTABLE; PL_EINVALID: the table has no stream; PL_ENOTLEADER: the node has no replica; and as pl_feed_open(). */
@@ -39,10 +39,10 @@ typedef int (*pl_stream_reader_give_fn)(void *state, const struct pl_stream_reco
                                         struct pl_item keys);
 
 struct pl_stream_reader_progress {
-    bool more;      /* there is more to read: at once, unless it `is_parked` */
-    bool ended;     /* the stream was switched off, or its table dropped, and all of it has been given */
-    bool pending;   /* it has not begun yet */
-    bool is_parked; /* the next records are cold, so wait for `ready` */
+    bool more;    /* there is more to read: at once, unless it `is_cold` */
+    bool ended;   /* the stream was switched off, or its table dropped, and all of it has been given */
+    bool pending; /* it has not begun yet */
+    bool is_cold; /* the next records are cold, so wait for `ready` */
     const char *sentence; /* why a pending reader has failed, until it is closed; else NULL */
 };
 

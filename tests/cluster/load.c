@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "load.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "caller.h"
 #include "ledger.h"
 #include "test.h"
@@ -149,7 +149,7 @@ static void count(struct client *client)
 
 static void rest(struct client *client)
 {
-    struct timespec until = pl_deadline_in(test_random(&client->random) % load.rest_ms * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(test_random(&client->random) % load.rest_ms * PL_MS_NS);
 
     pthread_mutex_lock(&lock);
     if (!atomic_load(&load.hurries))

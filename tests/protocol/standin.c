@@ -295,10 +295,10 @@ void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op
     (void)op;
 }
 
-void pl_router_refuse_parked(struct pl_operation *op)
+void pl_router_refuse_cold(struct pl_operation *op)
 {
     (void)op;
-    abort(); /* nothing is parked here */
+    abort(); /* nothing is set aside here */
 }
 
 bool pl_router_try_get(struct pl_router *router, struct pl_operation *op)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/prepare.h"
 
 /*
@@ -104,7 +104,7 @@ void ring_direct_prepare(struct ring_call_memory *memory, const struct machine *
     /* Calls of the same name that have read the same form a cohort, which expects them to do the same. */
     snprintf(name, sizeof name, "await_%u_%d", call->reads[0].account, call->awaited_version);
     op->asked.procedure = pl_arena_copy(&op->arena, pl_str(name));
-    pl_call_set_wait_ms(op, call->wait_ms);
+    op->asked.call.wait_ms = call->wait_ms;
     memory->ring = ring_of(machine);
     memory->runner.run = run;
     memory->wait = (struct pl_wait){ .call = op,

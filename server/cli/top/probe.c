@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/top/probe.h"
 
-#include "base/deadline.h"
 #include "base/machine.h"
 #include "base/text.h"
+#include "base/timed_wait.h"
 #include "model/json/tree.h"
 
 #include <stdlib.h>
@@ -218,7 +218,7 @@ static int visit(const struct pl_top_probe *probe, struct pl_connector *connecto
 /* Under the lock. */
 static void pause_for(struct pl_top_probes *probes, uint32_t ms)
 {
-    struct timespec until = pl_deadline_in(ms * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(ms * PL_MS_NS);
 
     while (!probes->stops && pthread_cond_timedwait(&probes->wake, &probes->lock, &until) == 0)
         continue;
@@ -328,7 +328,7 @@ int pl_top_probes_start(struct pl_top_probes *probes, struct pl_connector *conne
 
     *probes = (struct pl_top_probes){ .connector = connector, .interval_ms = interval_ms };
     pthread_mutex_init(&probes->lock, NULL);
-    pl_deadline_cond_init(&probes->wake);
+    pl_timed_wait_cond_init(&probes->wake);
     rc = pl_connector_connect(connector, &client, why);
     if (rc == 0)
         rc = take_sample(&client, &sample, why);

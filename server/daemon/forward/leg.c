@@ -169,8 +169,8 @@ static uint16_t predict_partition(const struct pl_leg *leg)
     uint16_t partition;
     uint64_t hash;
 
-    if (leg->refusals == 0 && pl_live_read_target(leg->op) != 0)
-        return (uint16_t)(pl_live_read_target(leg->op) - 1);
+    if (leg->refusals == 0 && leg->op->asked.call.target != 0)
+        return (uint16_t)(leg->op->asked.call.target - 1);
     /* Only the meta group accepts every version that a subscriber may have (node/procedure/live_read.h). */
     if (leg->refusals % 2 == 1 && pl_call_is_live(leg->op) && has_leader(loop, PL_META_GROUP))
         return 0;
@@ -383,7 +383,7 @@ static int encode(struct pl_leg *leg, struct pl_role *role)
         return pl_remote_operation_prepare(&leg->forward, role, leg->op, leg->tables, &leg->request);
     if (leg->token.step == PL_TOKEN_ASKING) {
         sent = (struct pl_operation){ .name = PL_OP_LOCATE_TOKEN, .asked.token = leg->op->asked.token };
-        pl_attempt_set_deadline_ms(&sent, pl_attempt_deadline_ms(leg->op));
+        sent.asked.call.deadline_ms = pl_attempt_deadline_ms(leg->op);
     } else {
         sent = *leg->op;
         leg->forward.expires_ms = leg->token.expires_ms;
@@ -624,7 +624,7 @@ static void prepare_next_step(struct pl_leg *leg)
     uint32_t wait_ms = pl_call_wait_ms(op);
 
     if (wait_ms > 0)
-        pl_call_set_wait_ms(op, wait_ms > spent_ms ? wait_ms - (uint32_t)spent_ms : 1);
+        op->asked.call.wait_ms = wait_ms > spent_ms ? wait_ms - (uint32_t)spent_ms : 1;
     op->reply = (struct pl_reply){ 0 };
     pl_rpc_client_hurry(&leg->loop->meta->rpc_client);
 }

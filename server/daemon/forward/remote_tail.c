@@ -397,7 +397,7 @@ struct poll {
     uint32_t number;
     struct pl_stream_reader *reader;
     struct pl_buf partitions; /* that were asked for, and that the group owns */
-    bool has_records, is_waiting, is_parked;
+    bool has_records, is_waiting, is_cold;
 };
 
 static void end_poll(struct poll *poll)
@@ -450,8 +450,8 @@ static void read_on(struct poll *poll, bool may_wait)
         pl_frame_cancel(out, begun);
         fail_poll(poll, progress.pending ? PL_ENOTLEADER : rc, progress.sentence);
     } else if (!poll->has_records &&
-               (progress.is_parked ? !poll->is_parked || may_wait : may_wait && !more && !progress.ended)) {
-        poll->is_parked = progress.is_parked;
+               (progress.is_cold ? !poll->is_cold || may_wait : may_wait && !more && !progress.ended)) {
+        poll->is_cold = progress.is_cold;
         pl_frame_cancel(out, begun);
         poll->is_waiting = true;
     } else {
@@ -500,7 +500,7 @@ static int open_poll(struct poll *poll, const struct question *question, struct 
                                                 .partitions = &poll->partitions,
                                                 .ready = stream_changed,
                                                 .state = poll,
-                                                .may_park = true };
+                                                .may_be_cold = true };
     int rc;
 
     pl_buf_append_bytes(&poll->partitions, question->partitions);

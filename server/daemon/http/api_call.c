@@ -137,8 +137,8 @@ static void resume(struct pl_operation *op)
 {
     struct pl_api_call *call = op->owner;
 
-    if (call->check_parked != NULL)
-        call->check_parked(call);
+    if (call->check_cold != NULL)
+        call->check_cold(call);
     if (pl_router_run(router_of(call), op))
         op->done(op);
 }

@@ -20,8 +20,8 @@ struct pl_api_call {
     void (*done)(struct pl_api_call *call);
     /** Run `dynamo.op` at another node, and then call pl_api_call_resume(). NULL: such a call is refused whole. */
     void (*send)(struct pl_api_call *call);
-    /** `dynamo.op` was parked, and is about to run: see pl_rpc_server_check_parked(). May be NULL. */
-    void (*check_parked)(struct pl_api_call *call);
+    /** `dynamo.op` was set aside, and is about to run: see pl_rpc_server_check_cold(). May be NULL. */
+    void (*check_cold)(struct pl_api_call *call);
 
     /* Set by a cache, and cleared by the owner in `done`. */
     const char *cache_result; /* "hit" or "miss"; NULL: it was passed through, or refused */

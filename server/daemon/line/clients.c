@@ -10,7 +10,7 @@
  */
 #include "daemon/line/clients.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "daemon/loop/client.h"
 #include "daemon/loop/tally_meter.h"
 #include "model/json/writer.h"

@@ -452,7 +452,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->line = *line;
     request->link = &c->client.link;
     request->rows = out(c);
-    request->deferrable = request->may_park = true;
+    request->deferrable = request->may_be_cold = true;
     request->sequence = line->tag.len > 0 && is_single_read(line->verb) ? NULL : &c->sequence;
     request->began_ns = c->read_ns;
     request->may_leave = may_leave;

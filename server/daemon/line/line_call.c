@@ -61,7 +61,7 @@ static int run_request(struct pl_line_call *call, const struct pl_line *line)
     request->authenticated = call->auth.key != NULL ? &call->auth : NULL;
     request->guest = call->guest;
     request->eval = &call->eval;
-    request->deferrable = request->may_park = true;
+    request->deferrable = request->may_be_cold = true;
     request->began_ns = pl_client_read_ns(client);
     request->done = came_back;
     request->owner = call;

@@ -154,10 +154,10 @@ static bool ends_at_once(const struct pl_request *request)
     if (request->loop->is_spread)
         return false;
     if (is_verb(request, PL_VERB_GET))
-        return !request->deferrable && !request->may_park;
+        return !request->deferrable && !request->may_be_cold;
     if (request->loop->options.backend != NULL)
         return false;
-    if ((is_verb(request, PL_VERB_QUERY) || is_verb(request, PL_VERB_SCAN)) && request->may_park)
+    if ((is_verb(request, PL_VERB_QUERY) || is_verb(request, PL_VERB_SCAN)) && request->may_be_cold)
         return false;
     if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
         return false;
@@ -266,7 +266,7 @@ static void resume(struct pl_operation *op)
     if (request->link->closing)
         op->row = NULL;
     if (request->is_from_node)
-        pl_rpc_server_check_parked(request->owner, op, &request->waiting);
+        pl_rpc_server_check_cold(request->owner, op, &request->waiting);
     if (!pl_router_run(pl_request_router(request), op))
         return;
     if (op->reply.rc == PL_ENOTLEADER)
@@ -328,7 +328,7 @@ static bool run_operation(struct pl_request *request)
     }
     own_operation(request);
     op->asked.deferrable = request->deferrable;
-    op->resume = request->may_park && request->kept ? resume : NULL;
+    op->resume = request->may_be_cold && request->kept ? resume : NULL;
     op->sequence =
         request->is_from_node ? pl_rpc_server_sequence(request->owner, op->name) : request->sequence;
     op->is_abandoned = &request->link->closing;
@@ -393,7 +393,7 @@ static bool run(struct pl_request *request)
     if (!parse(request))
         return true;
     if (request->deadline_ms != 0 && pl_operation_has_token(&request->op))
-        pl_attempt_set_deadline_ms(&request->op, request->deadline_ms);
+        request->op.asked.call.deadline_ms = request->deadline_ms;
     if (request->authenticated != NULL &&
         !pl_auth_was_allowed(request->authenticated, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
@@ -406,9 +406,9 @@ static bool run(struct pl_request *request)
     if (pl_call_wait_ms(&request->op) > 0 && !request->is_from_node) {
         if (!request->is_attempt)
             return pl_waiting_call_run(request);
-        pl_call_set_wait_ms(&request->op, request->wait_left_ms);
+        request->op.asked.call.wait_ms = request->wait_left_ms;
         if (request->may_redirect && request->wait_left_ms > 0)
-            pl_call_allow_redirect(&request->op);
+            request->op.asked.call.allows_redirect = true;
     }
     if (request->loop->options.backend != NULL && (request->line.verb->flags & PL_VERB_ABOUT_PROCESS) == 0)
         return request->loop->options.backend->lines->run(request);

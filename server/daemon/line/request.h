@@ -30,13 +30,13 @@ struct pl_request {
     const unsigned *eval;    /* replaces the loop's setting, which is for the line port; may be NULL */
     bool is_from_node;       /* which has checked what its client may do */
     bool is_attempt;         /* of a waiting call (waiting_call.h) */
-    bool may_redirect;       /* see pl_call_allow_redirect() */
+    bool may_redirect;       /* see `asked.call.allows_redirect` */
     uint32_t wait_left_ms;   /* of an attempt: it replaces the time in the line's WAIT clause */
     uint64_t deadline_ms;    /* that another node has sent beside the line; 0: none */
     bool wants_working_time; /* see waiting_call.h */
     bool is_broadcast;       /* another node has sent it to all (broadcast.h) */
     bool deferrable;         /* a GET may wait for the end of the turn */
-    bool may_park;           /* it may wait for the disk elsewhere (node/router/parking.h) */
+    bool may_be_cold;        /* it may wait for the disk elsewhere (node/router/cold_queue.h) */
     struct pl_operation_sequence *sequence; /* see struct pl_operation */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */

@@ -91,7 +91,7 @@ static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remot
                                                 .watermark = watermark,
                                                 .ready = ready,
                                                 .state = tail,
-                                                .may_park = true };
+                                                .may_be_cold = true };
     struct pl_attachment *attachment =
         tail->owner.guest != NULL ? tail->owner.guest->attachment : loop_of(tail)->attachment;
     int rc = is_remote ? PL_ENOTLEADER : pl_stream_reader_open(attachment, &options, &tail->reader, why);
@@ -274,7 +274,7 @@ static void read_on(struct pl_tail *tail)
     uint64_t before = tail->count;
     int rc = read_records(tail, &progress);
 
-    if (rc == 0 && (progress.pending || progress.is_parked) && tail->count == before)
+    if (rc == 0 && (progress.pending || progress.is_cold) && tail->count == before)
         return;
     if (tail->count > before)
         pl_client_mark_dirty(tail->owner.client);
@@ -286,9 +286,9 @@ static void read_on(struct pl_tail *tail)
         end(tail, "ended");
     else if (progress.more && is_page(tail) && out(tail)->len >= PAGE_BYTES)
         end(tail, "more");
-    else if (progress.more && !progress.is_parked)
+    else if (progress.more && !progress.is_cold)
         enlist(tail);
-    else if (is_last(tail) && !progress.pending && !progress.is_parked)
+    else if (is_last(tail) && !progress.pending && !progress.is_cold)
         end(tail, NULL);
 }
 

@@ -29,8 +29,8 @@
  */
 #include "daemon/line/waiting_call.h"
 
-#include "base/deadline.h"
 #include "base/small_arena.h"
+#include "base/timed_wait.h"
 #include "daemon/line/auth.h"
 #include "daemon/loop/client.h"
 #include "model/live_read.h"
@@ -108,7 +108,7 @@ void pl_waiting_call_note_time(struct pl_operation *op)
     if (wait == NULL)
         return;
     total_ns = pl_clock_monotonic_ns(&wait->clock) - wait->began_ns;
-    pl_call_set_working_ns(op, total_ns > wait->total_parked_ns ? total_ns - wait->total_parked_ns : 1);
+    op->reply.call.working_ns = total_ns > wait->total_parked_ns ? total_ns - wait->total_parked_ns : 1;
 }
 
 void pl_waiting_call_write_time(struct pl_operation *op, struct pl_buf *out)
@@ -116,7 +116,7 @@ void pl_waiting_call_write_time(struct pl_operation *op, struct pl_buf *out)
     char bytes[TIME_BYTES] = { TIME_MARK };
 
     pl_waiting_call_note_time(op);
-    pl_put_le64(bytes + 1, pl_call_working_ns(op));
+    pl_put_le64(bytes + 1, op->reply.call.working_ns);
     pl_buf_append(out, bytes, sizeof bytes);
 }
 
@@ -138,7 +138,7 @@ static void add_working_time(struct waiting_call *call)
     const struct pl_request *attempt = call->attempt;
 
     call->working_ns +=
-        attempt->wait_left_ms == 0 ? uv_hrtime() - attempt->began_ns : pl_call_working_ns(&attempt->op);
+        attempt->wait_left_ms == 0 ? uv_hrtime() - attempt->began_ns : attempt->op.reply.call.working_ns;
     call->request->is_untimed = call->working_ns == 0;
 }
 
@@ -354,7 +354,7 @@ static struct waiting_call *new_call(struct pl_request *request)
     (void)pl_line_read(pl_buf_view(&request->text), &request->line, NULL);
     pl_operation_deinit(&request->op);
     pl_operation_init(&request->op, PL_OP_CALL);
-    pl_call_set_wait_ms(&request->op, wait_ms);
+    request->op.asked.call.wait_ms = wait_ms;
     request->waits = true;
     return call;
 }
@@ -407,7 +407,7 @@ void pl_waiting_calls_tick(struct pl_loop *loop)
     PL_LIST_EACH (at, &loop->waiting_calls) {
         struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
 
-        if (call->counts_as_parked || !pl_deadline_passed(now_ns, call->began_ns, PARKED_AFTER_MS))
+        if (call->counts_as_parked || !pl_timed_wait_passed(now_ns, call->began_ns, PARKED_AFTER_MS))
             continue;
         count_as_parked(call);
         if (call->client->blocked && pl_client_is_open(call->client))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/request_log.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "daemon/loop/client.h"
 #include "daemon/loop/tally_meter.h"
 

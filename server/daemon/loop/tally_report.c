@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/loop/tally_report.h"
 
-#include "base/deadline.h"
 #include "base/prometheus.h"
+#include "base/timed_wait.h"
 #include "daemon/loop/tally_meter.h"
 #include "model/json/writer.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/digest_service.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "daemon/membership/roll_call.h"
 
 #include <stdlib.h>
@@ -27,7 +27,7 @@ void pl_digest_service_init(struct pl_digest_service *service)
     struct pl_random random = pl_random_system();
 
     pthread_mutex_init(&service->lock, NULL);
-    pl_deadline_cond_init(&service->changed);
+    pl_timed_wait_cond_init(&service->changed);
     service->last_number = pl_random_next(&random); /* an answer to an earlier run may still arrive */
 }
 
@@ -280,7 +280,7 @@ static int check_round(const struct pl_digest_service *service, const struct pl_
 
 int pl_digest_round_wait(struct pl_digest_service *service, struct pl_digest_round *round, uint32_t ms)
 {
-    struct timespec until = pl_deadline_in(ms * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(ms * PL_MS_NS);
     int rc;
 
     pthread_mutex_lock(&service->lock);

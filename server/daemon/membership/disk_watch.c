@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/disk_watch.h"
 
-#include "base/deadline.h"
 #include "base/machine.h"
+#include "base/timed_wait.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -30,7 +30,7 @@ static void *run(void *state)
 
     pthread_mutex_lock(&watch->lock);
     for (;;) {
-        struct timespec until = pl_deadline_in(PAUSE_MS * PL_MS_NS);
+        struct timespec until = pl_timed_wait_end(PAUSE_MS * PL_MS_NS);
 
         while (!watch->must_stop && pl_sleeper_sleep(&watch->sleeper, &watch->lock, &until))
             ;

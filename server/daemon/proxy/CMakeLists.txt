@@ -1,7 +1,7 @@
 add_library(pl_daemon_proxy STATIC
   call.c
   credentials.c
-  fetch.c
+  fill.c
   health.c
   identity.c
   leaders.c

@@ -13,7 +13,7 @@
  *
  *     call.c            a call of DynamoDB's API: a hit, a fill, or passed through
  *     line_*.c          the same for the line protocol
- *     reads.c           reads of items, for all protocols; fetch.c asks the origin for them
+ *     reads.c           reads of items, for all protocols; fill.c asks the origin for them
  *     origin.c          the HTTP connections of one thread; origin_reply.c checks what they receive
  *     tables.c          the origin's tables, as far as they were used
  *     writes.c          what a write invalidates

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/proxy/reads.h"
 
-#include "daemon/proxy/fetch.h"
+#include "daemon/proxy/fill.h"
 #include "daemon/proxy/origin.h"
 #include "daemon/proxy/tables.h"
 #include "engine/execute/prepare.h"
@@ -183,7 +183,7 @@ struct lookup {
     struct pl_proxy_thread *thread;
     struct pl_operation *op;
     uint64_t now_ns;
-    struct pl_fetch *fetch; /* of the table whose keys are being looked up */
+    struct pl_fill_batch *batch; /* of the table whose keys are being looked up */
 };
 
 /* `left` keys of this table are still to come, with this one. False: pass the operation through. */
@@ -193,10 +193,10 @@ static bool ask(struct lookup *l, struct pl_operation *get, const struct pl_cach
     struct pl_cache_fill *fill = NULL;
     enum pl_cache_outcome outcome;
 
-    if (l->fetch == NULL)
-        l->fetch =
-            pl_fetch_new(l->thread, get->plan.table, l->op == get ? 1 : left + 1); /* a batch stays one */
-    if (miss == NULL || l->fetch == NULL) {
+    if (l->batch == NULL)
+        l->batch = pl_fill_batch_new(l->thread, get->plan.table,
+                                     l->op == get ? 1 : left + 1); /* a batch stays one */
+    if (miss == NULL || l->batch == NULL) {
         get->reply.rc = PL_ENOMEM;
         return true;
     }
@@ -212,7 +212,7 @@ static bool ask(struct lookup *l, struct pl_operation *get, const struct pl_cach
     l->op->pending++;
     miss->pays = outcome != PL_CACHE_JOINED;
     if (miss->pays)
-        pl_fetch_add(l->fetch, get->asked.item, outcome == PL_CACHE_FILL ? fill : NULL, answered, miss);
+        pl_fill_batch_add(l->batch, get->asked.item, outcome == PL_CACHE_FILL ? fill : NULL, answered, miss);
     return true;
 }
 
@@ -239,9 +239,9 @@ enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_
             *held = value;
         else
             pl_cache_release(value);
-        if (l.fetch != NULL && (i + 1 == count || gets[i + 1].plan.table != plan->table)) {
-            pl_fetch_send(l.fetch);
-            l.fetch = NULL;
+        if (l.batch != NULL && (i + 1 == count || gets[i + 1].plan.table != plan->table)) {
+            pl_fill_batch_send(l.batch);
+            l.batch = NULL;
         }
     }
     if (--op->pending > 0)

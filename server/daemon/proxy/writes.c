@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/proxy/writes.h"
 
-#include "daemon/proxy/fetch.h"
+#include "daemon/proxy/fill.h"
 #include "daemon/proxy/tables.h"
 
 #include <stdlib.h>
@@ -49,16 +49,16 @@ static void fill(struct write_through *w)
     struct pl_table *table = thread->is_closing ? NULL : pl_proxy_table(thread, w->table);
     struct pl_buf bytes = { 0 };
     struct pl_cache_key key;
-    struct pl_fetch *fetch =
+    struct pl_fill_batch *batch =
         table != NULL && may_read_again(thread->proxy, table) && make_key(table, w->item, &bytes, &key)
-            ? pl_fetch_new(thread, table, 1)
+            ? pl_fill_batch_new(thread, table, 1)
             : NULL;
     struct pl_cache_fill *begun;
 
-    if (fetch != NULL) {
+    if (batch != NULL) {
         if (pl_cache_miss(thread->cache, &key, pl_proxy_now_ns(), NULL, &begun) == PL_CACHE_FILL)
-            pl_fetch_add(fetch, w->item, begun, NULL, NULL);
-        pl_fetch_send(fetch);
+            pl_fill_batch_add(batch, w->item, begun, NULL, NULL);
+        pl_fill_batch_send(batch);
     }
     pl_buf_deinit(&bytes);
     thread->write_through_bytes -= sizeof *w + w->table.len + w->item.bytes.len;

@@ -9,7 +9,7 @@
 #include <sys/param.h>
 
 /* The list and the items need one each. If the page cache has lost them again, the pull waits for the disk itself. */
-enum { FETCHES_MAX = 3 };
+enum { LOADS_MAX = 3 };
 
 /* The other region must also get past entries that it does not need, or a REGION WAIT here would not end. */
 enum { SKIPPED_MS = 1000 };
@@ -27,7 +27,7 @@ struct pl_region_poll {
     uint32_t versions_id;
     struct sight sight; /* from before the last attempt */
     bool was_caught_up, has_read;
-    uint32_t fetches; /* of the first attempt */
+    uint32_t loads; /* of the first attempt */
     struct pl_operation attempt;
 };
 
@@ -68,7 +68,7 @@ static bool was_in_vain(struct pl_region_poll *read)
     return is_same;
 }
 
-/* False: the attempt has the reply. Otherwise it is parked, or the poll waits. */
+/* False: the attempt has the reply. Otherwise it is set aside, or the poll waits. */
 static bool run_attempt(struct pl_region_poll *read)
 {
     read->sight = look(read, pl_attachment_replica(read->poll.port->attachment));
@@ -98,11 +98,11 @@ static void finish(struct pl_region_poll *read)
     op->done(op);
 }
 
-static void fetched(struct pl_operation *attempt)
+static void loaded(struct pl_operation *attempt)
 {
     struct pl_region_poll *read = pl_container_of(attempt, struct pl_region_poll, attempt);
 
-    if (++read->fetches == FETCHES_MAX || read->request.kind != PL_REGION_PULL)
+    if (++read->loads == LOADS_MAX || read->request.kind != PL_REGION_PULL)
         attempt->resume = NULL;
     if (!run_attempt(read))
         finish(read);
@@ -116,7 +116,7 @@ static bool begin_attempt(struct pl_region_poll *read)
     pl_operation_reset(attempt, PL_OP_REGION_READ);
     attempt->asked.run = read->op->asked.run;
     attempt->reply.rc = pl_region_request_write(&read->request, attempt);
-    attempt->resume = read->has_read ? NULL : fetched;
+    attempt->resume = read->has_read ? NULL : loaded;
     return attempt->reply.rc == 0 && run_attempt(read);
 }
 
@@ -131,7 +131,7 @@ static void read_again(struct pl_long_poll *poll)
 void pl_region_poll_end(struct pl_region_poll *read)
 {
     read->poll.deadline_ms = 0;
-    if (read->attempt.parked != NULL)
+    if (read->attempt.cold != NULL)
         return;
     pl_long_poll_cancel(&read->poll);
     read_again(&read->poll);
@@ -167,7 +167,7 @@ struct pl_region_poll *pl_region_poll_run(struct pl_port *port, struct pl_operat
     if (read == NULL) {
         bool is_complete = pl_router_run(port->router, op);
 
-        PL_ASSERT(is_complete); /* it may not be parked, and waits for no lock */
+        PL_ASSERT(is_complete); /* it may not be set aside, and waits for no lock */
         return NULL;
     }
     if (begin_attempt(read))

@@ -6,7 +6,7 @@
 
 /**
  * A PL_OP_REGION_READ at the node that has the partition. A pull that finds nothing is held for its `wait_ms` (long_poll.h), and
- * a read of cold pages is parked (node/router/parking.h).
+ * a read of cold pages is set aside (node/router/cold_queue.h).
  */
 struct pl_region_poll;
 

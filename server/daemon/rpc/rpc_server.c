@@ -206,15 +206,15 @@ struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c, en
     return !c->loop->is_spread || c->writes.first != NULL ? &c->writes : NULL;
 }
 
-void pl_rpc_server_check_parked(const struct pl_rpc_server *c, struct pl_operation *op,
-                                const struct pl_rpc_waiting_call *waiting)
+void pl_rpc_server_check_cold(const struct pl_rpc_server *c, struct pl_operation *op,
+                              const struct pl_rpc_waiting_call *waiting)
 {
     if (pl_operation_kind(op->name) == PL_OPERATION_READ)
         return;
     if (c->link.link.closing || c->open.term != pl_role_lead_term(c->port->role))
-        pl_router_refuse_parked(op);
+        pl_router_refuse_cold(op);
     else if (waiting != NULL && waiting->call == op && waiting->is_withdrawn)
-        pl_call_set_wait_ms(op, 0);
+        op->asked.call.wait_ms = 0;
 }
 
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *c)
@@ -310,7 +310,7 @@ static void withdraw(struct pl_rpc_server *c, uint32_t number)
         if (number != 0 && number != waiting->number)
             continue;
         pl_procedure_withdraw(waiting->call);
-        waiting->is_withdrawn = true; /* it may be parked, and so not have begun */
+        waiting->is_withdrawn = true; /* it may be set aside, and so not have begun */
         pl_list_remove(at);
         if (number != 0)
             return;

@@ -54,7 +54,7 @@ const struct pl_link *pl_rpc_server_link(const struct pl_rpc_server *server);
 uint64_t pl_rpc_server_term(const struct pl_rpc_server *server);
 
 /**
- * The sequence for parking an operation (node/router/parking.h). GETs keep their order, and so do writes, because a client may have
+ * The sequence for a cold operation (node/router/cold_queue.h). GETs keep their order, and so do writes, because a client may have
  * pipelined them. NULL for other reads, and with several groups, where the sender keeps the order.
  */
 struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c, enum pl_operation_name name);
@@ -62,11 +62,11 @@ struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c, en
 struct pl_rpc_waiting_call;
 
 /**
- * Call this before a parked operation runs again. It refuses a write whose link was given up or whose term has ended meanwhile, because
+ * Call this before a cold operation runs again. It refuses a write whose link was given up or whose term has ended meanwhile, because
  * that must not run after those of the next link. `waiting` is as for pl_rpc_server_add_waiting(), or NULL.
  */
-void pl_rpc_server_check_parked(const struct pl_rpc_server *c, struct pl_operation *op,
-                                const struct pl_rpc_waiting_call *waiting);
+void pl_rpc_server_check_cold(const struct pl_rpc_server *c, struct pl_operation *op,
+                              const struct pl_rpc_waiting_call *waiting);
 
 /** Between the next two calls, append the reply's bytes here. */
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *server);

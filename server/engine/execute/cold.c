@@ -7,7 +7,7 @@
 #include "model/record.h"
 #include "model/token_home.h"
 
-enum { ITEMS_MAX = 32 }; /* behind a local index, that are fetched together */
+enum { ITEMS_MAX = 32 }; /* behind a local index, that are loaded together */
 
 enum { GO_ON = 0, END = 1, PAUSE = 2 };
 
@@ -81,10 +81,10 @@ static uint32_t stored_item_bytes(struct walk *walk, struct pl_bytes key)
                : 0;
 }
 
-static void fetch_items(struct walk *walk)
+static void load_items(struct walk *walk)
 {
     if (walk->item_count > 0)
-        pl_snapshot_fetch(walk->snapshot, walk->items, walk->item_count);
+        pl_snapshot_load(walk->snapshot, walk->items, walk->item_count);
     for (size_t i = 0; i < walk->item_count; i++)
         walk->rehearsal->size_bytes += stored_item_bytes(walk, walk->items[i].key);
     walk->item_count = 0;
@@ -104,7 +104,7 @@ static int count_item_of(struct walk *walk, struct pl_item entry)
     if (!walk->probe.starts_reads)
         return PL_EOVERLOAD;
     if (walk->item_count == ITEMS_MAX)
-        fetch_items(walk);
+        load_items(walk);
     walk->items[walk->item_count++] = (struct pl_store_range){ .key = place.key };
     return GO_ON;
 }
@@ -151,7 +151,7 @@ static void set_key(struct pl_key *out, struct pl_bytes key)
     out->len = (uint16_t)key.len;
 }
 
-/* The sizes of cold items are not known yet. So it fetches few of them at first, in case they are large. */
+/* The sizes of cold items are not known yet. So it loads few of them at first, in case they are large. */
 static int visit(struct walk *walk, struct pl_bytes key, struct pl_bytes value)
 {
     struct pl_rehearsal *rehearsal = walk->rehearsal;
@@ -326,7 +326,7 @@ static bool go_on(struct pl_snapshot *snapshot, uint32_t partition_count, const 
          : op->name == PL_OP_SCAN ? walk_scan(&walk)
                                   : walk_stream(&walk);
     pl_snapshot_set_probe(snapshot, NULL);
-    fetch_items(&walk);
+    load_items(&walk);
     pl_arena_deinit(&walk.arena);
     rehearsal->has_started_reads = starts_reads && rc == PL_EOVERLOAD;
     rehearsal->started_leaves = walk.probe.started_leaves;
@@ -340,8 +340,8 @@ bool pl_rehearsal_begin(struct pl_snapshot *snapshot, uint32_t partition_count, 
     return go_on(snapshot, partition_count, op, out, false);
 }
 
-bool pl_rehearsal_fetch(struct pl_snapshot *snapshot, uint32_t partition_count, const struct pl_operation *op,
-                        struct pl_rehearsal *rehearsal)
+bool pl_rehearsal_load(struct pl_snapshot *snapshot, uint32_t partition_count, const struct pl_operation *op,
+                       struct pl_rehearsal *rehearsal)
 {
     return go_on(snapshot, partition_count, op, rehearsal, true);
 }

@@ -8,7 +8,7 @@
 #include "storage/store/state.h"
 
 /**
- * Finds and fetches the pages that a prepared operation will read, if they are not in the page cache. Nothing here changes the operation's
+ * Finds and loads the pages that a prepared operation will read, if they are not in the page cache. Nothing here changes the operation's
  * reply, and a failure counts as cached, so that the real read finds it. All functions end the snapshot's walk.
  */
 
@@ -42,8 +42,8 @@ bool pl_rehearsal_begin(struct pl_snapshot *snapshot, uint32_t partition_count, 
  * Wait for the pages that the last call has started to read, go on to the next cold ones, and start to read those. False: it has ended.
  * A thread can so keep the reads of many rehearsals under way. Of two calls at least one makes progress, even if pages are evicted at once.
  */
-bool pl_rehearsal_fetch(struct pl_snapshot *snapshot, uint32_t partition_count, const struct pl_operation *op,
-                        struct pl_rehearsal *rehearsal);
+bool pl_rehearsal_load(struct pl_snapshot *snapshot, uint32_t partition_count, const struct pl_operation *op,
+                       struct pl_rehearsal *rehearsal);
 
 /**
  * True if an operation without children is cold. It looks only when `alert` is due, which is always after it has found one.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/invalidations.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/lock.h"
 #include "engine/records/change.h"
 
@@ -100,7 +100,7 @@ void pl_invalidations_tick(struct pl_invalidations *invalidations, uint64_t now_
     if (atomic_load(&invalidations->is_watched) == 0)
         return;
     pthread_mutex_lock(&invalidations->lock);
-    if (now_ns > invalidations->read_ns && pl_deadline_passed(now_ns, invalidations->read_ns, UNREAD_MS)) {
+    if (now_ns > invalidations->read_ns && pl_timed_wait_passed(now_ns, invalidations->read_ns, UNREAD_MS)) {
         atomic_store(&invalidations->is_watched, 0);
         free(invalidations->scopes);
         invalidations->scopes = NULL;

@@ -2,7 +2,7 @@
 #include "engine/execute/migrate.h"
 
 #include "base/crash.h"
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
@@ -308,7 +308,7 @@ static bool is_complete(const struct sample *s)
 {
     return s->count >= SAMPLE_ITEMS ||
            (s->count > 0 &&
-            pl_deadline_passed(pl_clock_monotonic_ns(s->writer->clock), s->began_ns, SAMPLE_MS));
+            pl_timed_wait_passed(pl_clock_monotonic_ns(s->writer->clock), s->began_ns, SAMPLE_MS));
 }
 
 static int sample_item(struct sample *s, struct pl_place place)

@@ -279,7 +279,7 @@ static void find_scan_start(const struct pl_region_request *request, const struc
     }
 }
 
-/* Only the walk itself can show whether its pages are cold, so it is always fetched. */
+/* Only the walk itself can show whether its pages are cold, so it is always loaded. */
 static void add_walk(struct lookahead *ahead, enum pl_key_kind kind, uint32_t id, uint16_t keys)
 {
     struct pl_store_range range = { .prefix_len = ORDER_AT, .walked_keys = keys };
@@ -310,7 +310,7 @@ static uint32_t find_cold_digests(struct lookahead *ahead)
 /* Each check is a system call, so only a sample of the rows is checked until one is cold. */
 uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_tables *tables,
                              uint32_t partition_count, struct pl_operation *op,
-                             struct pl_store_range ranges[PL_STORE_FETCH_MAX])
+                             struct pl_store_range ranges[PL_STORE_LOAD_MAX])
 {
     struct pl_region_plan *plan = op->asked.region.plan;
     struct pl_region_request *request = &plan->request;
@@ -339,7 +339,7 @@ uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_table
         request->rows_max = warm_rows - SAMPLE_ROWS + 1;
         return 0;
     }
-    (void)look_at_rows(&ahead, 1, PL_STORE_FETCH_MAX / 2, PL_STORE_FETCH_MAX);
+    (void)look_at_rows(&ahead, 1, PL_STORE_LOAD_MAX / 2, PL_STORE_LOAD_MAX);
     return ahead.range_count;
 }
 

@@ -21,11 +21,11 @@ int pl_region_read(const struct pl_region_source *source, struct pl_operation *o
 
 /**
  * Look ahead along a prepared PULL for pages that are not in the page cache. If it begins with such, returns how many `ranges`
- * must be fetched first; their keys are in the operation's arena. Otherwise returns 0, and lets the pull end before them.
+ * must be loaded first; their keys are in the operation's arena. Otherwise returns 0, and lets the pull end before them.
  * A LOOKUP has ranges if it is cold. A SCAN always has, so ask only once for each.
  */
 uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_tables *tables,
                              uint32_t partition_count, struct pl_operation *op,
-                             struct pl_store_range ranges[PL_STORE_FETCH_MAX]);
+                             struct pl_store_range ranges[PL_STORE_LOAD_MAX]);
 
 #endif

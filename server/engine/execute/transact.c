@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/transact.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/direct.h"

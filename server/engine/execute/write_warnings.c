@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/write_warnings.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "model/record.h"
 
 /* Once an hour for each event and a table's or an index's `id`. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/maintenance/backfill.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/schema.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/execute/admission.h"
@@ -331,7 +331,7 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
         return next_partition(job);
     for (i = 0; rc == 0 && pl_walk_is_in_partition(&job->walk, key) && i < STEP_RECORDS &&
                 size_bytes < STEP_BYTES && may_fill(index, writer) &&
-                (i == 0 || !pl_deadline_passed(pl_clock_monotonic_ns(writer->clock), began_ns, STEP_MS));
+                (i == 0 || !pl_timed_wait_passed(pl_clock_monotonic_ns(writer->clock), began_ns, STEP_MS));
          i++) {
         struct pl_bytes newest;
 

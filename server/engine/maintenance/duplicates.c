@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/maintenance/duplicates.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/lock_table.h"
 #include "engine/execute/unique.h"
 #include "model/record.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/maintenance/migration.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/migration_record.h"

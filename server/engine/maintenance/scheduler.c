@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/maintenance/scheduler.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "base/timestamp.h"
 #include "engine/catalog/catalog.h"
 #include "engine/maintenance/cleanup.h"
@@ -191,7 +191,7 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
 
 void pl_maintenance_tick(struct pl_maintenance *m, uint64_t now_ns)
 {
-    if (m->failed_ns == 0 || !pl_deadline_passed(now_ns, m->failed_ns, RETRY_MS))
+    if (m->failed_ns == 0 || !pl_timed_wait_passed(now_ns, m->failed_ns, RETRY_MS))
         return;
     m->failed_ns = 0;
     m->is_pending = true;
@@ -287,7 +287,7 @@ static void note_load(struct pl_maintenance *m, bool has_clients, uint64_t now_n
     if (has_clients) {
         m->is_busy = true;
         m->busy_ns = now_ns;
-    } else if (m->is_busy && pl_deadline_passed(now_ns, m->busy_ns, BUSY_MS)) {
+    } else if (m->is_busy && pl_timed_wait_passed(now_ns, m->busy_ns, BUSY_MS)) {
         m->is_busy = false;
     }
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/maintenance/trim.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/backlog.h"
 #include "engine/records/change.h"
@@ -28,7 +28,7 @@ static bool round_is_due(const struct pl_trim *trim, const struct pl_writer *wri
 
     ms = ms < ROUND_MS_MIN ? ROUND_MS_MIN : ms > ROUND_MS_MAX ? ROUND_MS_MAX : ms;
     return trim->round_ns == 0 ||
-           pl_deadline_passed(pl_clock_monotonic_ns(writer->clock), trim->round_ns, ms);
+           pl_timed_wait_passed(pl_clock_monotonic_ns(writer->clock), trim->round_ns, ms);
 }
 
 /* ---- a partition of a stream ---------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/move/internal.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
 #include "engine/records/ownership.h"

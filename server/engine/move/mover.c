@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/move/internal.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
 #include "engine/records/ownership.h"
@@ -232,7 +232,7 @@ void pl_mover_step(struct pl_mover *mover, struct pl_mover_step *step)
 
 bool pl_mover_throttles(const struct pl_mover *mover, uint64_t position, uint64_t now_ns)
 {
-    return mover->answered_ns != 0 && !pl_deadline_passed(now_ns, mover->answered_ns, THROTTLE_MS) &&
+    return mover->answered_ns != 0 && !pl_timed_wait_passed(now_ns, mover->answered_ns, THROTTLE_MS) &&
            position > mover->answered_position + PL_MOVE_LAG_BYTES_MAX;
 }
 

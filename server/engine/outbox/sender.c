@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/outbox/sender.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/outbox/receiver.h"
 #include "engine/records/change.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/window.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include <sys/param.h>
 

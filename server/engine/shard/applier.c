@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/applier.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/expiry.h"
 #include "engine/records/change.h"
 #include "engine/shard/backup_losses.h"
@@ -294,7 +294,7 @@ static int fate_of(const struct pl_shard *shard, const struct pl_batch *batch)
         return pl_group_term_of(group, batch->entry) == batch->term ? 1 : PL_ENOTLEADER;
     if (pl_group_term_of(group, shard->applier->applied.entry) > batch->term)
         return PL_ENOTLEADER; /* terms never fall */
-    return pl_deadline_passed(pl_shard_now_ns(shard), batch->lost_ns, FATE_MS) ? PL_EUNSURE : 0;
+    return pl_timed_wait_passed(pl_shard_now_ns(shard), batch->lost_ns, FATE_MS) ? PL_EUNSURE : 0;
 }
 
 /* The oldest batch, when that needs no entry to be applied first. 1: it is through. */

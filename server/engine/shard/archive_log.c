@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/archive_log.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/records/change.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
@@ -301,7 +301,7 @@ void pl_shard_watch_archive(struct pl_shard *shard, uint64_t now_ns)
     uint64_t old_lag_ms = stats->archive_lag_ms;
     struct stored stored;
 
-    if (!pl_deadline_passed(now_ns, shard->archive_watched_ns, WATCH_MS))
+    if (!pl_timed_wait_passed(now_ns, shard->archive_watched_ns, WATCH_MS))
         return;
     shard->archive_watched_ns = now_ns;
     stats->archive_lag_ms = stats->archive_kept_bytes = 0;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/barrier.h"
 
-#include "base/deadline.h"
 #include "base/fields.h"
+#include "base/timed_wait.h"
 #include "engine/records/ownership.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/cross_group.h"
@@ -86,9 +86,9 @@ static void note_progress(struct pl_shard *shard, struct pl_shard_barrier *barri
 
 static bool is_overdue(const struct pl_shard_barrier *barrier, uint64_t now_ns)
 {
-    return pl_deadline_passed(now_ns, barrier->since_ns,
-                              barrier->is_long ? PL_BARRIER_MS_MAX : PL_BARRIER_MS) ||
-           pl_deadline_passed(now_ns, barrier->progress_ns, PL_BARRIER_LONG_MS);
+    return pl_timed_wait_passed(now_ns, barrier->since_ns,
+                                barrier->is_long ? PL_BARRIER_MS_MAX : PL_BARRIER_MS) ||
+           pl_timed_wait_passed(now_ns, barrier->progress_ns, PL_BARRIER_LONG_MS);
 }
 
 bool pl_shard_keep_barriers(struct pl_shard *shard)

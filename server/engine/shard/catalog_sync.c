@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/catalog_sync.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/sync.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
@@ -62,7 +62,7 @@ static void ask_for_newest(struct pl_shard *shard, const struct pl_planner_view 
         }
     if (newest == NULL ||
         (version == sync->asked_version && newest->report.term == sync->asked_term &&
-         !pl_deadline_passed(pl_shard_now_ns(shard), sync->asked_ns, ASK_AGAIN_MS << sync->doublings)))
+         !pl_timed_wait_passed(pl_shard_now_ns(shard), sync->asked_ns, ASK_AGAIN_MS << sync->doublings)))
         return;
     if (version != sync->asked_version || newest->report.term != sync->asked_term)
         sync->doublings = 0;
@@ -169,7 +169,7 @@ void pl_shard_end_schema_waits(struct pl_shard *shard, bool stops)
 
     sync->is_stopped = sync->is_stopped || stops;
     while (sync->waits != NULL &&
-           (stops || pl_deadline_passed(pl_shard_now_ns(shard), sync->waits->since_ns, SYNC_MS)))
+           (stops || pl_timed_wait_passed(pl_shard_now_ns(shard), sync->waits->since_ns, SYNC_MS)))
         give_up(shard, take_oldest(sync));
 }
 

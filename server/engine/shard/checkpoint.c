@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/checkpoint.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/archive_log.h"
 #include "engine/shard/health.h"
@@ -229,7 +229,7 @@ static bool has_pages_to_keep(const struct pl_shard *shard, uint64_t now_ns)
     return pl_shard_is_receiving(shard) &&
            (bytes >= pl_state_transfer_checkpoint_bytes(pl_shard_transfer(shard)) ||
             bytes >= shard->memory_limits.checkpoint_bytes ||
-            pl_deadline_passed(now_ns, shard->checkpointer->begun_ns, COPY_MS));
+            pl_timed_wait_passed(now_ns, shard->checkpointer->begun_ns, COPY_MS));
 }
 
 /* A member that is killed again and again before its first checkpoint would have more to replay at each start. */
@@ -258,16 +258,16 @@ static bool is_time(const struct pl_shard *shard, uint64_t now_ns)
     bool may_wait = shard->room.live_bytes > CHEAP_FLUSH_BYTES &&
                     shard->options.checkpoint_journal_bytes == 0 && pl_shard_check_space(shard) == 0;
 
-    if (!pl_deadline_passed(now_ns, checkpointer->begun_ns, interval_ms))
+    if (!pl_timed_wait_passed(now_ns, checkpointer->begun_ns, interval_ms))
         return false;
     if (may_wait && !limits->has_runs && checkpointer->phase == CHECKPOINT_NONE && has_old_reader(shard))
         return false;
     if (!limits->is_store_large && (!may_wait || leaf_bytes <= CHEAP_FLUSH_BYTES))
         return true;
-    return pl_deadline_passed(now_ns, checkpointer->changed_ns, interval_ms) ||
-           pl_deadline_passed(now_ns, checkpointer->begun_ns,
-                              (limits->has_runs || !limits->is_store_large ? RUN_INTERVALS : BUSY_INTERVALS) *
-                                  interval_ms);
+    return pl_timed_wait_passed(now_ns, checkpointer->changed_ns, interval_ms) ||
+           pl_timed_wait_passed(
+               now_ns, checkpointer->begun_ns,
+               (limits->has_runs || !limits->is_store_large ? RUN_INTERVALS : BUSY_INTERVALS) * interval_ms);
 }
 
 static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
@@ -289,14 +289,14 @@ static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
 static bool is_compaction_starved(const struct pl_checkpointer *checkpointer, uint64_t now_ns)
 {
     return checkpointer->starved_ns != 0 &&
-           !pl_deadline_passed(now_ns, checkpointer->starved_ns, COMPACTION_RETRY_MS);
+           !pl_timed_wait_passed(now_ns, checkpointer->starved_ns, COMPACTION_RETRY_MS);
 }
 
 static struct pl_compaction_conditions conditions_at(const struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_compaction_conditions conditions = {
-        .is_paused = pl_deadline_passed(now_ns, shard->checkpointer->changed_ns,
-                                        PAUSE_INTERVALS * (uint64_t)shard->options.checkpoint_interval_ms),
+        .is_paused = pl_timed_wait_passed(now_ns, shard->checkpointer->changed_ns,
+                                          PAUSE_INTERVALS * (uint64_t)shard->options.checkpoint_interval_ms),
         .room = shard->room
     };
 
@@ -341,7 +341,7 @@ static void offer_runs(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
 
-    if (!pl_deadline_passed(now_ns, checkpointer->offered_ns, shard->options.checkpoint_interval_ms))
+    if (!pl_timed_wait_passed(now_ns, checkpointer->offered_ns, shard->options.checkpoint_interval_ms))
         return;
     checkpointer->offered_ns = now_ns;
     if (!checkpointer->is_stopping && pl_shard_should_begin_runs(shard))
@@ -363,7 +363,7 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_checkpointer *checkpointer = shard->checkpointer;
     bool is_paused =
-        pl_deadline_passed(now_ns, checkpointer->changed_ns, shard->options.checkpoint_interval_ms);
+        pl_timed_wait_passed(now_ns, checkpointer->changed_ns, shard->options.checkpoint_interval_ms);
     int rc;
 
     pl_state_release_some(shard->state, is_paused ? 0 : shard->memory_limits.share_bytes);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/direct_queue.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 enum {
     SHORT_SLICE_NS = 250000,
@@ -61,7 +61,7 @@ static uint64_t release_flow(struct pl_direct_queue *queue, uint64_t share_ns, s
 
 static void unblock(struct pl_direct_queue *queue, uint64_t now_ns)
 {
-    if (queue->blocked_ns != 0 && pl_deadline_passed(now_ns, queue->blocked_ns, PL_CLAIM_WAIT_MS)) {
+    if (queue->blocked_ns != 0 && pl_timed_wait_passed(now_ns, queue->blocked_ns, PL_CLAIM_WAIT_MS)) {
         queue->expired_run = queue->claim.run;
         queue->claim = (struct pl_claim){ 0 };
         queue->blocked_ns = 0;

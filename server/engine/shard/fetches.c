@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/fetches.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/direct.h"
 #include "engine/execute/prepare.h"
 #include "engine/records/ownership.h"

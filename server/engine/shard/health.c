@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/health.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/maintenance/scheduler.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
@@ -156,7 +156,7 @@ void pl_shard_measure_space(struct pl_shard *shard)
 
 void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns)
 {
-    if (!pl_deadline_passed(now_ns, shard->health->space_ns, SPACE_INTERVAL_MS))
+    if (!pl_timed_wait_passed(now_ns, shard->health->space_ns, SPACE_INTERVAL_MS))
         return;
     shard->health->space_ns = now_ns;
     pl_shard_measure_space(shard);
@@ -267,7 +267,7 @@ static void check_files(struct pl_shard *shard, uint64_t now_ns)
 {
     struct pl_health *health = shard->health;
 
-    if (!pl_deadline_passed(now_ns, health->files_checked_ns, CHECK_FILES_MS))
+    if (!pl_timed_wait_passed(now_ns, health->files_checked_ns, CHECK_FILES_MS))
         return;
     health->files_checked_ns = now_ns;
     health->files_missing = is_missing(pl_datadir_store_path(shard->options.dir, shard->options.number)) ||
@@ -296,7 +296,7 @@ static enum pl_shard_health diagnose(struct pl_shard *shard, uint64_t now_ns, st
     }
     if (rc != 0)
         health->read_failed_ns = now_ns;
-    if (health->read_failed_ns != 0 && !pl_deadline_passed(now_ns, health->read_failed_ns, READ_ERROR_MS))
+    if (health->read_failed_ns != 0 && !pl_timed_wait_passed(now_ns, health->read_failed_ns, READ_ERROR_MS))
         return PL_SHARD_FAILING;
     if (!pl_shard_cannot_extend_journal(shard))
         return PL_SHARD_HEALTHY;

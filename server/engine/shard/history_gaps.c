@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/history_gaps.h"
 
-#include "base/deadline.h"
 #include "base/feature.h"
+#include "base/timed_wait.h"
 #include "base/timestamp.h"
 #include "base/trusted_clock.h"
 #include "engine/records/history.h"
@@ -85,7 +85,7 @@ static int store_gap(struct pl_shard *shard, const struct pl_table *table,
     if (rc == 0 && history->gap_count > table->history.gap_count) {
         log_gap(shard, table, gap, "");
     } else if (rc != 0 && rc != PL_EINUSE &&
-               (*warned_ns == 0 || pl_deadline_passed(now_ns, *warned_ns, WARN_AGAIN_MS))) {
+               (*warned_ns == 0 || pl_timed_wait_passed(now_ns, *warned_ns, WARN_AGAIN_MS))) {
         *warned_ns = now_ns;
         log_gap(shard, table, gap, pl_reason_text(&why, rc));
     }
@@ -531,7 +531,7 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     now = read_earlier(shard, step_ms);
     now_ms = now.wall_ms;
     if (!notice_steps(shard, step_ms, now) && last.looked_ns != 0 && last.is_set_back == (step_ms < 0) &&
-        !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
+        !pl_timed_wait_passed(now_ns, last.looked_ns, LOOK_MS))
         return;
     has_jumped = shard->is_meta && last.looked_ns != 0 &&
                  now_ms - last.looked_ms - (int64_t)((now_ns - last.looked_ns) / PL_MS_NS) > PL_CLOCK_STEP_MS;
@@ -809,7 +809,7 @@ static int conclude(struct pl_shard *shard, struct pl_gap_question *question)
     if (question->silent_count == 0)
         return 0;
     if (now_ns < question->since_ns + ANSWER_MS * PL_MS_NS) {
-        if (pl_deadline_passed(now_ns, question->asked_ns, ASK_AGAIN_MS))
+        if (pl_timed_wait_passed(now_ns, question->asked_ns, ASK_AGAIN_MS))
             ask(shard, question);
         return 1;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/leadership.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/cross_group.h"

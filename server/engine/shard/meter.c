@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/meter.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 
@@ -46,7 +46,7 @@ void pl_meter_tick(struct pl_meter *meter, struct pl_shard *shard, const struct 
     bool continues = meter->term == term && meter->move_epoch == mover->move.epoch &&
                      meter->move_state == mover->move.state;
 
-    if (window_ms == 0 || (continues && !pl_deadline_passed(now_ns, meter->began_ns, window_ms)))
+    if (window_ms == 0 || (continues && !pl_timed_wait_passed(now_ns, meter->began_ns, window_ms)))
         return;
     meter->usage = continues ? measure(meter, shard, mover, (now_ns - meter->began_ns) / PL_MS_NS)
                              : (struct pl_usage){ 0 };

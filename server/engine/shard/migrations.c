@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/migrations.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/migration_record.h"
 #include "engine/maintenance/migration.h"
 #include "engine/records/history.h"
@@ -159,7 +159,7 @@ void pl_shard_report_migrations(struct pl_shard *shard, uint64_t now_ns)
     struct pl_tables *tables;
 
     if (!has_feature(shard) || !shard->is_spread ||
-        !pl_deadline_passed(now_ns, pl_shard_migration_watch(shard)->reported_ns, REPORT_MS))
+        !pl_timed_wait_passed(now_ns, pl_shard_migration_watch(shard)->reported_ns, REPORT_MS))
         return;
     pl_shard_migration_watch(shard)->reported_ns = now_ns;
     if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 || !pl_shard_has_loaded(shard) ||

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/modules.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/schema.h"
 #include "engine/catalog/schema_attach.h"
 #include "engine/catalog/schema_migration.h"
@@ -560,7 +560,7 @@ bool pl_shard_wants_modules(const struct pl_shard *shard)
         pl_shard_is_receiving(shard) || !pl_shard_catalog_is_applied(shard))
         return false;
     return !pl_shard_lacks_modules(shard) ||
-           pl_deadline_passed(pl_shard_now_ns(shard), shard->modules->failed_ns, shard->modules->retry_ms);
+           pl_timed_wait_passed(pl_shard_now_ns(shard), shard->modules->failed_ns, shard->modules->retry_ms);
 }
 
 int pl_shard_read_modules(struct pl_shard *shard, struct pl_buf *packed)

@@ -39,7 +39,7 @@
  */
 #include "engine/shard/parked_calls.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/live_read.h"
 #include "engine/execute/wait.h"
@@ -216,7 +216,7 @@ static void check_watch(struct pl_shard *shard, struct pl_read_watch *watch, uin
 {
     uint32_t wave_size = watch->next_wave_size + WAVE_GROWTH * watch->woken_count; /* late calls count too */
 
-    if (watch->woken_count > 0 && !pl_deadline_passed(now_ns, watch->woken_ns, WAVE_MS))
+    if (watch->woken_count > 0 && !pl_timed_wait_passed(now_ns, watch->woken_ns, WAVE_MS))
         return;
     watch->woken_count = watch->next_wave_size = 0;
     watch->woken_ns = now_ns;
@@ -346,7 +346,7 @@ static void sweep_call(struct pl_shard *shard, struct pl_wait *wait, bool must_p
     struct pl_parked_calls *parked = shard->parked;
 
     if (parked->is_outdated || must_be_interrupted(wait) ||
-        (must_poll && pl_deadline_passed(now_ns, wait->parked_ns, POLL_MS))) {
+        (must_poll && pl_timed_wait_passed(now_ns, wait->parked_ns, POLL_MS))) {
         unpark(parked, wait);
         interrupt(shard, wait);
     } else if (now_ns >= wait->deadline_ns) {
@@ -426,7 +426,7 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
         if (!owns(shard, &read)) {
             wait->must_poll = true;
             /* If its first read is of another group, the sender can choose that group instead. */
-            rc = out->len == 0 && pl_call_allows_redirect(wait->call) && !pl_call_is_live(wait->call)
+            rc = out->len == 0 && wait->call->asked.call.allows_redirect && !pl_call_is_live(wait->call)
                      ? PL_EMOVED
                      : 0;
             continue;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/pipeline.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/write_warnings.h"
 #include "engine/records/change.h"
 #include "engine/records/front.h"
@@ -282,8 +282,8 @@ static bool must_sync(struct pl_shard *shard)
     if (shard->options.settings.sync.mode == PL_SYNC_ALWAYS)
         return !shard->pipeline->defers_syncs;
     return shard->options.settings.sync.mode == PL_SYNC_INTERVAL &&
-           pl_deadline_passed(pl_shard_now_ns(shard), shard->pipeline->synced_ns,
-                              shard->options.settings.sync.interval_ms);
+           pl_timed_wait_passed(pl_shard_now_ns(shard), shard->pipeline->synced_ns,
+                                shard->options.settings.sync.interval_ms);
 }
 
 static void append_durable(struct pl_shard *shard, struct pl_batch *batch)
@@ -432,7 +432,7 @@ static void sync_when_idle(struct pl_shard *shard, uint64_t now)
         shard->pipeline->active_ns = now;
         return;
     }
-    if (!pl_deadline_passed(now, shard->pipeline->active_ns, pause_ms) || pl_shard_has_failed(shard))
+    if (!pl_timed_wait_passed(now, shard->pipeline->active_ns, pause_ms) || pl_shard_has_failed(shard))
         return;
     if (shard->options.settings.sync.mode == PL_SYNC_NEVER)
         return;
@@ -446,7 +446,7 @@ static void keep_interval(struct pl_shard *shard, uint64_t now)
 {
     if (shard->options.settings.sync.mode != PL_SYNC_INTERVAL || pl_shard_has_failed(shard) ||
         pl_journal_durable(shard->files.journal) >= pl_journal_written(shard->files.journal) ||
-        !pl_deadline_passed(now, shard->pipeline->synced_ns, shard->options.settings.sync.interval_ms))
+        !pl_timed_wait_passed(now, shard->pipeline->synced_ns, shard->options.settings.sync.interval_ms))
         return;
     pl_shard_force_sync(shard);
 }
@@ -458,7 +458,7 @@ static void sync_durable_file_when_busy(struct pl_shard *shard, uint64_t now)
     if (pl_journal_is_syncing_durable_file(shard->files.journal))
         shard->pipeline->durable_file_ns = now;
     if (pl_shard_is_idle(shard) ||
-        !pl_deadline_passed(now, shard->pipeline->durable_file_ns, DURABLE_FILE_INTERVAL_MS))
+        !pl_timed_wait_passed(now, shard->pipeline->durable_file_ns, DURABLE_FILE_INTERVAL_MS))
         return;
     shard->pipeline->durable_file_ns = now;
     pl_journal_schedule_durable_file(shard->files.journal);
@@ -478,7 +478,7 @@ bool pl_shard_wants_prepare(const struct pl_shard *shard)
 {
     if (pl_shard_has_failed(shard) ||
         (shard->pipeline->prepare_failed_ns != 0 &&
-         !pl_deadline_passed(pl_shard_now_ns(shard), shard->pipeline->prepare_failed_ns, PREPARE_RETRY_MS)))
+         !pl_timed_wait_passed(pl_shard_now_ns(shard), shard->pipeline->prepare_failed_ns, PREPARE_RETRY_MS)))
         return false;
     return pl_journal_wants_prepare(shard->files.journal) || pl_journal_full(shard->files.journal) ||
            pl_shard_cannot_extend_journal(shard);

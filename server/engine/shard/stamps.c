@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/stamps.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/records/change.h"
 #include "engine/script/modules/pack.h"
 #include "engine/shard/features.h"
@@ -255,5 +255,5 @@ bool pl_shard_awaits_archive(const struct pl_shard *shard, const struct pl_archi
                              uint64_t patience_ms)
 {
     return shard->is_stamping && shard->stamper.archived_ms < wait->through_ms &&
-           !pl_deadline_passed(pl_shard_now_ns(shard), wait->began_ns, patience_ms);
+           !pl_timed_wait_passed(pl_shard_now_ns(shard), wait->began_ns, patience_ms);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/tokens.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
@@ -158,7 +158,7 @@ int pl_shard_put_token(struct pl_shard *shard, struct pl_operation *op, struct p
 
     if (home != NULL || (shard->is_spread && has_pointers(shard)))
         op->reply.token_home = (uint16_t)(1 + found->home);
-    if (home != NULL && pl_deadline_passed(pl_shard_now_ns(shard), home->arrived_ns, PL_TOKEN_COMMIT_MS))
+    if (home != NULL && pl_timed_wait_passed(pl_shard_now_ns(shard), home->arrived_ns, PL_TOKEN_COMMIT_MS))
         return PL_EMOVED;
     if (found->pointer.known)
         put_pointer(shard, op, found->pointer, found->home, change);

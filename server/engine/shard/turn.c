@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/turn.h"
 
-#include "base/deadline.h"
 #include "base/prefetch.h"
+#include "base/timed_wait.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/archive_log.h"
 #include "engine/shard/catalog_sync.h"
@@ -180,7 +180,7 @@ static void look_ahead(struct pl_shard *shard)
 
 bool pl_shard_must_yield(const struct pl_shard *shard, uint64_t start_ns)
 {
-    return pl_deadline_passed(pl_shard_now_ns(shard), start_ns, PL_TURN_MS);
+    return pl_timed_wait_passed(pl_shard_now_ns(shard), start_ns, PL_TURN_MS);
 }
 
 /* Without Lua, the size of a batch limits the turn of a single server. Nobody waits beside an embedded load. */
@@ -204,7 +204,7 @@ static void take_up_queued(struct pl_shard *shard)
         take_up(shard, pop(shard));
         pl_snapshot_release_values(shard->evaluator.view.snapshot);
         if (is_timed && queue->operations.first != NULL &&
-            pl_deadline_passed(pl_shard_now_ns(shard), began_ns, time_ms))
+            pl_timed_wait_passed(pl_shard_now_ns(shard), began_ns, time_ms))
             return;
     }
 }

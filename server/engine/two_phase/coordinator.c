@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/two_phase/coordinator.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
 #include "engine/records/ownership.h"
@@ -297,7 +297,7 @@ static bool has_waited_for_resolves(const struct pl_leader_turn *turn, struct tr
         t->since_ns = turn->now_ns;
         return false;
     }
-    return turn->is_stopping || pl_deadline_passed(turn->now_ns, t->since_ns, PL_RESOLVE_WAIT_MS);
+    return turn->is_stopping || pl_timed_wait_passed(turn->now_ns, t->since_ns, PL_RESOLVE_WAIT_MS);
 }
 
 /* No client waits for a trigger, unless it replays a dead letter. After an error, a webhook would repeat its writes. */

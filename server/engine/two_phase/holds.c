@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/two_phase/holds.h"
 
-#include "base/deadline.h"
 #include "base/invariant.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
 
@@ -360,7 +360,7 @@ static void inquire(struct pl_holds *holds, const struct pl_leader_turn *turn, s
                                      .coordinator = hold->coordinator };
     uint16_t group = pl_rpc_queue_owner(holds->rpcs, turn->writer.epochs, hold->coordinator);
 
-    if (!pl_deadline_passed(turn->now_ns, hold->since_ns, hold->request->is_awaited ? INQUIRE_MS : OLD_MS))
+    if (!pl_timed_wait_passed(turn->now_ns, hold->since_ns, hold->request->is_awaited ? INQUIRE_MS : OLD_MS))
         return;
     hold->since_ns = turn->now_ns;
     pl_resolution_send(holds->rpcs, group, PL_MESSAGE_INQUIRE, &inquiry, 0);

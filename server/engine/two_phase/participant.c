@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/two_phase/participant.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/shared_lock.h"
@@ -135,7 +135,7 @@ static void remove_finished_readers(struct pl_participant *participant, const st
         if (reader->batch > turn->applied_batch)
             reader->since_ns = turn->now_ns;
         if (pl_lock_table_is_reading(participant->options.locks, reader->position) &&
-            !pl_deadline_passed(turn->now_ns, reader->since_ns, READ_MS_MAX))
+            !pl_timed_wait_passed(turn->now_ns, reader->since_ns, READ_MS_MAX))
             at = &reader->next;
         else
             remove_reader(participant, at);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/vector/blocks.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/records/change.h"
 
 #include <stdlib.h>
@@ -197,7 +197,7 @@ static void evict_one(struct pl_vector_blocks *blocks)
 static bool has_unused(const struct pl_vector_blocks *blocks, uint64_t now_ns, uint64_t for_ms)
 {
     return blocks->oldest != NULL && now_ns > blocks->oldest->used_ns &&
-           pl_deadline_passed(now_ns, blocks->oldest->used_ns, for_ms);
+           pl_timed_wait_passed(now_ns, blocks->oldest->used_ns, for_ms);
 }
 
 static bool fits(const struct pl_vector_blocks *blocks, uint64_t more_bytes)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/archive/call.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/archive.h"
 #include "node/internal.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/backup/scrub.h"
 
-#include "base/deadline.h"
 #include "base/sleeper.h"
+#include "base/timed_wait.h"
 #include "node/backup/snapshot_sum.h"
 #include "node/comparison.h"
 #include "node/internal.h"
@@ -139,7 +139,7 @@ struct pl_scrubber {
 /* False: the thread must end. */
 static bool pause_for(struct pl_scrubber *scrubber, uint32_t ms)
 {
-    struct timespec until = pl_deadline_in(ms * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(ms * PL_MS_NS);
     bool goes_on;
 
     pthread_mutex_lock(&scrubber->lock);
@@ -159,7 +159,7 @@ static bool is_due(const struct pl_scrubber *scrubber, struct pl_host *host)
     /* A node that restarts every day must be scrubbed too, and an alert should end soon after its cause. */
     if (ms > SOON_MS && (last_ns == 0 || pl_store_has_findings(host->replica->store)))
         ms = SOON_MS;
-    return pl_deadline_passed(now_ns(host->node), last_ns != 0 ? last_ns : host->replica->opened_ns, ms);
+    return pl_timed_wait_passed(now_ns(host->node), last_ns != 0 ? last_ns : host->replica->opened_ns, ms);
 }
 
 /* Afterwards the replicas that have taken part to the end are no longer due. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/embed/blocking_call.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/procedure/call.h"
 
 #include <unistd.h>
@@ -53,8 +53,8 @@ int pl_blocking_call_run(const struct pl_blocking_call *blocking)
 
         if (rc != PL_EINPROGRESS || pl_call_wait_ms(op) == 0)
             return rc;
-        pl_call_set_wait_ms(op,
-                            await_change(blocking, changes, op->plan.commit->wait->until_ms, deadline_ns));
+        op->asked.call.wait_ms =
+            await_change(blocking, changes, op->plan.commit->wait->until_ms, deadline_ns);
         pl_commit_discard(op);
         op->plan.commit = NULL;
         pl_arena_reset(&op->arena);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/embed/given_clock.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 /* The engine waits for nothing longer than a day. Counting larger steps in full could overflow the nanoseconds. */
 enum { STEP_MS_MAX = 2 * 24 * 3600 * 1000 };

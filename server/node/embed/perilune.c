@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/embed/perilune.h"
 
-#include "base/deadline.h"
 #include "base/machine.h"
+#include "base/timed_wait.h"
 #include "base/trusted_clock.h"
 #include "engine/script/program.h"
 #include "node/embed/blocking_call.h"
@@ -851,7 +851,7 @@ uint64_t pl_perilune_run_due(struct pl_perilune *db)
         timed_ms = triggers_ms > 0 && !has_written ? pl_node_timed_work_ms(db->node) : 0;
         if (timed_ms > 0)
             return triggers_ms < timed_ms ? triggers_ms : timed_ms;
-    } while (!pl_deadline_passed(pl_clock_monotonic_ns(&db->clock), start_ns, DUE_MS_MAX));
+    } while (!pl_timed_wait_passed(pl_clock_monotonic_ns(&db->clock), start_ns, DUE_MS_MAX));
     return 0;
 }
 

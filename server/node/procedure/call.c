@@ -2,8 +2,8 @@
 #include "node/procedure/call.h"
 
 #include "base/crash.h"
-#include "base/deadline.h"
 #include "base/feature.h"
+#include "base/timed_wait.h"
 #include "engine/execute/remote_reads.h"
 #include "engine/script/script_modules.h"
 #include "model/attempt_deadline.h"

@@ -24,7 +24,7 @@ struct pl_executor {
     /** Begin or end reading from one unchanging state, which has all acknowledged writes. True if that has begun. Only on a worker. */
     bool (*pin)(struct pl_executor *executor, bool pins);
     /** Keep the shard from waiting for the disk for the items of a prepared request. False: the run is abandoned instead. May be NULL. */
-    bool (*fetch_items)(struct pl_executor *executor, struct pl_operation *request);
+    bool (*load_items)(struct pl_executor *executor, struct pl_operation *request);
     /** Like `wait`, but other runs go on meanwhile, and the budget does not count it. Only a limited run has this. */
     void (*wait_suspended)(struct pl_executor *executor);
     struct pl_script_log *script_log; /* may be NULL */
@@ -45,9 +45,9 @@ struct pl_executor {
 };
 
 /** PL_ECONFLICT: the run is abandoned. The runner ends the function after that error, whatever it catches. */
-static inline int pl_executor_fetch_items(struct pl_executor *executor, struct pl_operation *request)
+static inline int pl_executor_load_items(struct pl_executor *executor, struct pl_operation *request)
 {
-    return executor->fetch_items == NULL || executor->fetch_items(executor, request) ? 0 : PL_ECONFLICT;
+    return executor->load_items == NULL || executor->load_items(executor, request) ? 0 : PL_ECONFLICT;
 }
 
 /** Run one operation and return the `rc` of its reply. */

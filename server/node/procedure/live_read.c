@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/live_read.h"
 
-#include "base/deadline.h"
 #include "base/machine.h"
+#include "base/timed_wait.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "model/refusal.h"
 #include "node/procedure/call.h"
@@ -22,7 +22,7 @@ struct answer {
 
 uint64_t pl_live_read_seen_catalog(const struct pl_operation *call)
 {
-    struct pl_bytes seen = pl_live_read_seen(call);
+    struct pl_bytes seen = call->asked.call.seen;
     uint64_t number = 0;
 
     for (size_t i = PL_LIVE_HASH_DIGITS; i < seen.len; i++) {
@@ -147,7 +147,7 @@ int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, str
         return set_update(op, pl_str(version), &answer, why);
     if (wait != NULL && pl_runner_wait(runner, wait->until_ms))
         return PL_EINPROGRESS;
-    return set_update(op, pl_live_read_seen(op), NULL, why);
+    return set_update(op, op->asked.call.seen, NULL, why);
 }
 
 /* ---- errors ----------------------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/migrated.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/prepare.h"
@@ -159,7 +159,7 @@ static void begin_item(struct pl_executor *executor, const struct pl_table *tabl
     pl_operation_init(&get, PL_OP_GET);
     rc = pl_prepare_place(&get, table, key, executor->partition_count);
     if (rc == 0) {
-        (void)pl_executor_fetch_items(executor, &get); /* the commit of an abandoned run is refused */
+        (void)pl_executor_load_items(executor, &get); /* the commit of an abandoned run is refused */
         pl_read_set_add_item(&item->reads, &get.plan.place, NULL);
         rc = pl_buf_status(&item->reads.entries);
     }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/run_lock.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 void pl_run_lock_init(struct pl_run_lock *lock)
 {
     *lock = (struct pl_run_lock){ .generation = 1 };
     pthread_mutex_init(&lock->mutex, NULL);
-    pl_deadline_cond_init(&lock->changed);
+    pl_timed_wait_cond_init(&lock->changed);
 }
 
 void pl_run_lock_deinit(struct pl_run_lock *lock)
@@ -18,7 +18,7 @@ void pl_run_lock_deinit(struct pl_run_lock *lock)
 
 static void wait_for_holders(struct pl_run_lock *lock)
 {
-    struct timespec until = pl_deadline_in(PL_RUN_LOCK_WAIT_MS * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(PL_RUN_LOCK_WAIT_MS * PL_MS_NS);
 
     while (lock->holders > 0)
         if (pthread_cond_timedwait(&lock->changed, &lock->mutex, &until) != 0) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/procedure/runner.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/wait.h"
@@ -123,7 +123,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
     if (fetches_items(runner))
         rc = pl_fetch_stored(runner->executor, &op, request->name == PL_OP_BATCH_GET);
     else /* a direct run's dry run looks at its items by itself */
-        rc = runner->executor->is_direct ? 0 : pl_executor_fetch_items(runner->executor, request);
+        rc = runner->executor->is_direct ? 0 : pl_executor_load_items(runner->executor, request);
     if (rc == 0)
         rc = pl_executor_run(runner->executor, &op);
     if (rc != 0)
@@ -248,7 +248,7 @@ static int buffer_write(struct pl_runner *runner, struct pl_operation *request, 
         rc = dry_run(runner, request, images);
     else if (rc == 0 &&
              runner->executor->budget != NULL) /* other runs fetch all written items at their end */
-        rc = pl_executor_fetch_items(runner->executor, request);
+        rc = pl_executor_load_items(runner->executor, request);
     if (rc == PL_ECANCELLED && request->name == PL_OP_BATCH_WRITE) {
         request->reply.why = pl_commit_find_refused(request, rc)->reply.why;
         return cause_of(request, rc);

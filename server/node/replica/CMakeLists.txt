@@ -1,7 +1,7 @@
 add_library(pl_node_replica STATIC
   attachment.c
   driver.c
-  fetcher.c
+  cold_loader.c
   lag.c
   membership_change.c
   replica.c

@@ -3,7 +3,7 @@
 
 #include "base/prefetch.h"
 #include "node/replica/search_pool.h"
-#include "node/router/parking.h"
+#include "node/router/cold_queue.h"
 #include "node/stream/feed.h"
 
 #include <sched.h>
@@ -17,8 +17,8 @@ struct pl_attachment {
     struct pl_router *router;
     void (*wake)(void *state);
     void *wake_state;
-    struct pl_operation_queue to_shard, to_fetcher;
-    struct pl_operation_queue rehearsed; /* back from the fetcher, and waiting for their turn */
+    struct pl_operation_queue to_shard, to_loader;
+    struct pl_operation_queue rehearsed; /* back from the loader, and waiting for their turn */
 
     pthread_mutex_t lock; /* of what comes back */
     struct pl_operation_queue returned;
@@ -49,11 +49,11 @@ static void router_submit(void *state, uint32_t shard, struct pl_operation *op)
     send_later(attachment, &attachment->to_shard, op);
 }
 
-static void router_fetch(void *state, struct pl_operation *op)
+static void router_load(void *state, struct pl_operation *op)
 {
     struct pl_attachment *attachment = state;
 
-    send_later(attachment, &attachment->to_fetcher, op);
+    send_later(attachment, &attachment->to_loader, op);
 }
 
 static struct pl_tables *router_tables(void *state)
@@ -198,7 +198,7 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
     attachment->watcher.is_worker = source->replica != NULL;
     pl_watcher_init(&attachment->set_watcher, &source->replicas->watchers, wake, state);
     options.callbacks = (struct pl_router_callbacks){ .submit = router_submit,
-                                                      .fetch = source->threads ? router_fetch : NULL,
+                                                      .load = source->threads ? router_load : NULL,
                                                       .tables = router_tables,
                                                       .filled = router_filled,
                                                       .metrics = router_metrics,
@@ -228,12 +228,12 @@ void pl_attachment_close(struct pl_attachment *attachment)
 {
     if (attachment == NULL)
         return;
-    while (pl_router_has_parked(attachment->router)) { /* for a stream's reader that was closed meanwhile */
+    while (pl_router_has_cold(attachment->router)) { /* for a stream's reader that was closed meanwhile */
         usleep(1000);
         pl_attachment_deliver(attachment);
     }
     PL_ASSERT(attachment->returned.first == NULL && attachment->to_shard.first == NULL &&
-              attachment->to_fetcher.first == NULL);
+              attachment->to_loader.first == NULL);
     PL_ASSERT(atomic_load(&attachment->jobs) == 0 && attachment->watcher.watches == NULL);
     while (atomic_load(&attachment->wakers) > 0)
         sched_yield();
@@ -260,13 +260,13 @@ struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment)
     return attachment->replica;
 }
 
-void pl_attachment_flush_parked(struct pl_attachment *attachment)
+void pl_attachment_flush_cold(struct pl_attachment *attachment)
 {
-    struct pl_operation_queue to_fetcher = attachment->to_fetcher;
+    struct pl_operation_queue to_loader = attachment->to_loader;
 
-    attachment->to_fetcher = (struct pl_operation_queue){ 0 };
-    if (to_fetcher.first != NULL)
-        pl_fetcher_submit(attachment->replica->fetcher, to_fetcher.first, to_fetcher.last);
+    attachment->to_loader = (struct pl_operation_queue){ 0 };
+    if (to_loader.first != NULL)
+        pl_cold_loader_submit(attachment->replica->loader, to_loader.first, to_loader.last);
 }
 
 void pl_attachment_flush(struct pl_attachment *attachment)
@@ -278,7 +278,7 @@ void pl_attachment_flush(struct pl_attachment *attachment)
     attachment->to_shard = (struct pl_operation_queue){ 0 };
     if (to_shard.first != NULL)
         pl_driver_submit(attachment->replica->driver, to_shard.first, to_shard.last);
-    pl_attachment_flush_parked(attachment);
+    pl_attachment_flush_cold(attachment);
     if (attachment->source->threads)
         return;
     do
@@ -320,7 +320,7 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
 
         if (next != NULL) /* another core had it last */
             pl_prefetch(next, sizeof *next + OWNER_BYTES);
-        if (op->parked != NULL && op->parked->rehearsal != NULL && attachment->wake != NULL)
+        if (op->cold != NULL && op->cold->rehearsal != NULL && attachment->wake != NULL)
             pl_operation_queue_push(&attachment->rehearsed, op);
         else
             pl_router_returned(attachment->router, op);

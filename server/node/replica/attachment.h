@@ -51,7 +51,7 @@ struct pl_attachment_source {
  */
 int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group, void (*wake)(void *state),
                        void *state, struct pl_attachment **out);
-/** No operation may be on its way, except those of pl_router_park_if_cold(), for which it waits. NULL is allowed. */
+/** No operation may be on its way, except those of pl_router_load_if_cold(), for which it waits. NULL is allowed. */
 void pl_attachment_close(struct pl_attachment *attachment);
 
 struct pl_node *pl_attachment_node(struct pl_attachment *attachment);
@@ -69,13 +69,13 @@ struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment);
  */
 void pl_attachment_flush(struct pl_attachment *attachment);
 
-/** Only hand the parked operations to the fetcher. It calls nothing back, so it may be used at any time. */
-void pl_attachment_flush_parked(struct pl_attachment *attachment);
+/** Only hand the cold operations to the loader. It calls nothing back, so it may be used at any time. */
+void pl_attachment_flush_cold(struct pl_attachment *attachment);
 
 /** Without threads: let the shard do the work that is due by the clock, such as an interval's sync. */
 void pl_attachment_tick(struct pl_attachment *attachment);
 
-/** Take the replies that have come back: calls `done` of each. Of the parked walks it resumes only a few, and wakes the thread again. */
+/** Take the replies that have come back: calls `done` of each. Of the cold walks it resumes only a few, and wakes the thread again. */
 void pl_attachment_deliver(struct pl_attachment *attachment);
 
 /**

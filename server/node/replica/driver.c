@@ -2,8 +2,8 @@
 #include "node/replica/driver.h"
 
 #include "base/crash.h"
-#include "base/deadline.h"
 #include "base/sleeper.h"
+#include "base/timed_wait.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/parked_calls.h"
@@ -286,7 +286,7 @@ static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, st
     bool is_paced = pl_shard_is_paced(driver->shard);
     uint64_t own_ms = is_paced ? PACED_TICK_MS : sleep_ms(driver);
     uint64_t parked_ms = pl_shard_parked_due_in_ms(driver->shard);
-    struct timespec until = pl_deadline_in((parked_ms < own_ms ? parked_ms : own_ms) * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end((parked_ms < own_ms ? parked_ms : own_ms) * PL_MS_NS);
     struct pl_driver_job *jobs;
     bool timed_out = false;
 

@@ -211,8 +211,8 @@ int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
     r->is_running = true;
     sender.driver = replica->driver;
     if (r->threads)
-        rc = pl_fetcher_start(replica->state, replica->sequences->partition_count, finished, r,
-                              &replica->fetcher);
+        rc = pl_cold_loader_start(replica->state, replica->sequences->partition_count, finished, r,
+                                  &replica->loader);
     return rc != 0 || r->transport.send_copy == NULL ? rc : pl_state_sender_start(&sender, &replica->sender);
 }
 
@@ -225,7 +225,7 @@ int pl_replica_stop(struct pl_replica *replica, struct pl_reason *why)
     if (!r->is_running)
         return 0;
     r->is_running = false;
-    pl_fetcher_stop(replica->fetcher);
+    pl_cold_loader_stop(replica->loader);
     pl_state_sender_stop(replica->sender);
     return pl_driver_stop(replica->driver, why);
 }

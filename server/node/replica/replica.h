@@ -2,8 +2,8 @@
 #ifndef PL_NODE_REPLICA_REPLICA_H
 #define PL_NODE_REPLICA_REPLICA_H
 
+#include "node/replica/cold_loader.h"
 #include "node/replica/driver.h"
-#include "node/replica/fetcher.h"
 #include "node/replica/role.h"
 #include "node/replica/state_sender.h"
 #include "storage/ring/routing_table.h"
@@ -15,7 +15,7 @@
  *     open ─▸ (the caller loads modules into the shard) ─▸ start ─▸ stop ─▸ free
  */
 struct pl_replica_callbacks {
-    /** Operations are finished: a list linked by `next`. Called on the shard's thread, as are the others, and on the fetcher's. */
+    /** Operations are finished: a list linked by `next`. Called on the shard's thread, as are the others, and on the loader's. */
     void (*finished)(void *state, struct pl_operation *first);
     /** Stream records were applied, or the tables have changed. */
     void (*changed)(void *state);
@@ -40,7 +40,7 @@ struct pl_replica_options {
 struct pl_replica {
     struct pl_driver *driver;       /* NULL before pl_replica_start() */
     struct pl_state_sender *sender; /* NULL if the transport carries no state transfers */
-    struct pl_fetcher *fetcher;     /* NULL without threads */
+    struct pl_cold_loader *loader;  /* NULL without threads */
     struct pl_store *store;
     struct pl_state *state;
     struct pl_counters *counters;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/search_pool.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/replica/attachment.h"
 
 #include <sched.h>

@@ -4,7 +4,7 @@ add_library(pl_node_router STATIC
   hot_keys.c
   measure.c
   metrics_sum.c
-  parking.c
+  cold_queue.c
   read_locks.c
   reads.c
   records.c

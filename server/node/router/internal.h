@@ -3,7 +3,7 @@
 #define PL_NODE_ROUTER_INTERNAL_H
 
 #include "engine/records/ownership.h"
-#include "node/router/parking.h"
+#include "node/router/cold_queue.h"
 #include "node/router/router.h"
 
 /* What router.c, reads.c and measure.c share. A function that returns an int returns 0 or the operation's error. */
@@ -18,7 +18,7 @@ struct pl_router {
     bool keeps_snapshot;
     struct pl_hot_keys *hot_keys;
     struct pl_operation_queue deferred; /* GETs, prepared */
-    struct pl_parking parking;
+    struct pl_cold_queue cold_queue;
     struct pl_disk_wait disk_wait; /* see pl_router_set_disk_wait() */
     uint32_t generation;           /* counts the changes of `replica` */
 };
@@ -78,7 +78,7 @@ int pl_router_read_batch(struct pl_router *router, struct pl_operation *batch);
 int pl_router_read_records(struct pl_router *router, struct pl_operation *op);
 int pl_router_list_dead_letters(struct pl_router *router, struct pl_operation *op);
 
-/** Answer another region's pull. It may park `op`, and then returns 0. */
+/** Answer another region's pull. It may set `op` aside, and then returns 0. */
 int pl_router_read_region(struct pl_router *router, struct pl_operation *op);
 
 /* ---- measure.c ----------------------------------------------------------------------------------------- */

@@ -297,7 +297,7 @@ void pl_router_flush(struct pl_router *router)
     struct pl_operation *gets[PL_STORE_PREFETCH_MAX];
     size_t count;
 
-    if (router->options.callbacks.fetch != NULL)
+    if (router->options.callbacks.load != NULL)
         pl_cold_alert_poll();
     while ((count = take_deferred(router, gets)) > 0) {
         uint64_t term = pl_router_lease_term(router);
@@ -315,9 +315,9 @@ void pl_router_flush(struct pl_router *router)
 
 static bool is_cold(struct pl_router *router, struct pl_operation *op)
 {
-    return router->options.callbacks.fetch != NULL && router->disk_wait.note == NULL &&
-           pl_parking_is_cold(&router->parking, router->read_context.snapshot,
-                              router->options.partition_count, op);
+    return router->options.callbacks.load != NULL && router->disk_wait.note == NULL &&
+           pl_cold_queue_is_cold(&router->cold_queue, router->read_context.snapshot,
+                                 router->options.partition_count, op);
 }
 
 static int get_at_once(struct pl_router *router, struct pl_operation *op)
@@ -328,7 +328,7 @@ static int get_at_once(struct pl_router *router, struct pl_operation *op)
                  : pl_prepare(op, pl_router_tables(router), router->options.partition_count);
 
     if (rc == 0)
-        rc = pl_router_fetch_children(router, op);
+        rc = pl_router_load_children(router, op);
     if (rc == 0)
         rc = pl_router_take_snapshot(router);
     if (rc != 0)
@@ -382,10 +382,10 @@ int pl_router_read_batch(struct pl_router *router, struct pl_operation *batch)
 
 /* ---- simple gets --------------------------------------------------------------------------------------- */
 
-/* Only the general path can park a read. While many are cold, it is cheaper to begin there. */
+/* Only the general path can set a read aside. While many are cold, it is cheaper to begin there. */
 bool pl_router_begin_simple_gets(struct pl_router *router, struct pl_operation *op)
 {
-    return router->replica.state != NULL && router->parking.alert.dense_left == 0 &&
+    return router->replica.state != NULL && router->cold_queue.alert.dense_left == 0 &&
            pl_prepare_table(op, pl_router_tables(router)) == 0 && pl_router_take_snapshot(router) == 0;
 }
 
@@ -448,19 +448,19 @@ int pl_router_read_records(struct pl_router *router, struct pl_operation *op)
     return rc != 0 ? rc : read_alone(router, op);
 }
 
-static bool park_cold_pull(struct pl_router *router, struct pl_operation *op)
+static bool load_cold_pull(struct pl_router *router, struct pl_operation *op)
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
-    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
-    uint32_t count = op->resume == NULL || callbacks->fetch == NULL
+    struct pl_store_range ranges[PL_STORE_LOAD_MAX];
+    uint32_t count = op->resume == NULL || callbacks->load == NULL
                          ? 0
                          : pl_region_find_cold(router->read_context.snapshot, pl_router_tables(router),
                                                router->options.partition_count, op, ranges);
 
-    if (count == 0 || !pl_parking_add_ranges(&router->parking, op, ranges, count))
+    if (count == 0 || !pl_cold_queue_add_ranges(&router->cold_queue, op, ranges, count))
         return false;
-    op->parked->generation = router->generation;
-    callbacks->fetch(callbacks->state, op);
+    op->cold->generation = router->generation;
+    callbacks->load(callbacks->state, op);
     return true;
 }
 
@@ -477,7 +477,7 @@ int pl_router_read_region(struct pl_router *router, struct pl_operation *op)
     rc = pl_region_prepare(op, pl_router_tables(router), router->options.partition_count);
     if (rc == 0)
         rc = pl_router_take_snapshot(router);
-    if (rc == 0 && park_cold_pull(router, op))
+    if (rc == 0 && load_cold_pull(router, op))
         return 0;
     if (rc == 0)
         rc = pl_router_is_in_ring(router) ? read_owned(router, op, span) : read_alone(router, op);

@@ -254,7 +254,7 @@ static bool start(struct pl_router *router, struct pl_operation *op)
         return complete(op, pl_router_read_records(router, op));
     case PL_OP_REGION_READ:
         op->reply.rc = pl_router_read_region(router, op);
-        return op->parked == NULL;
+        return op->cold == NULL;
     case PL_OP_BATCH_GET:
         return complete(op, pl_router_read_batch(router, op));
     case PL_OP_BATCH_WRITE:
@@ -288,49 +288,49 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     }
 }
 
-static void hand_to_fetcher(struct pl_router *router, struct pl_operation *op)
+static void hand_to_loader(struct pl_router *router, struct pl_operation *op)
 {
-    op->parked->generation = router->generation;
-    if (op->parked->is_fetching)
-        router->options.callbacks.fetch(router->options.callbacks.state, op);
+    op->cold->generation = router->generation;
+    if (op->cold->is_loading)
+        router->options.callbacks.load(router->options.callbacks.state, op);
 }
 
-static bool park_or_start(struct pl_router *router, struct pl_operation *op)
+static bool load_or_start(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_snapshot *snapshot =
         pl_router_refresh_snapshot(router) == 0 ? router->read_context.snapshot : NULL;
-    int rc = pl_parking_add(&router->parking, snapshot, router->options.partition_count, op);
+    int rc = pl_cold_queue_add(&router->cold_queue, snapshot, router->options.partition_count, op);
 
     if (rc != 0)
         return complete(op, rc);
-    if (op->parked == NULL)
+    if (op->cold == NULL)
         return start(router, op);
-    hand_to_fetcher(router, op);
+    hand_to_loader(router, op);
     return false;
 }
 
 bool pl_router_checks_next(struct pl_router *router)
 {
-    return router->options.callbacks.fetch != NULL && pl_cold_alert_is_due(&router->parking.alert);
+    return router->options.callbacks.load != NULL && pl_cold_alert_is_due(&router->cold_queue.alert);
 }
 
-bool pl_router_park_if_cold(struct pl_router *router, struct pl_snapshot *snapshot, struct pl_operation *op)
+bool pl_router_load_if_cold(struct pl_router *router, struct pl_snapshot *snapshot, struct pl_operation *op)
 {
-    if (pl_parking_add(&router->parking, snapshot, router->options.partition_count, op) != 0 ||
-        op->parked == NULL)
+    if (pl_cold_queue_add(&router->cold_queue, snapshot, router->options.partition_count, op) != 0 ||
+        op->cold == NULL)
         return false;
-    hand_to_fetcher(router, op);
+    hand_to_loader(router, op);
     return true;
 }
 
-void pl_router_refuse_parked(struct pl_operation *op)
+void pl_router_refuse_cold(struct pl_operation *op)
 {
-    op->parked->rc = PL_ENOTLEADER;
+    op->cold->rc = PL_ENOTLEADER;
 }
 
-bool pl_router_has_parked(const struct pl_router *router)
+bool pl_router_has_cold(const struct pl_router *router)
 {
-    return router->parking.fetching_weight > 0;
+    return router->cold_queue.loading_weight > 0;
 }
 
 void pl_router_set_disk_wait(struct pl_router *router, bool (*on_disk_wait)(void *context, bool begins),
@@ -339,30 +339,30 @@ void pl_router_set_disk_wait(struct pl_router *router, bool (*on_disk_wait)(void
     router->disk_wait = (struct pl_disk_wait){ on_disk_wait, context };
 }
 
-int pl_router_fetch_children(struct pl_router *router, struct pl_operation *op)
+int pl_router_load_children(struct pl_router *router, struct pl_operation *op)
 {
     if (router->disk_wait.note == NULL || router->replica.state == NULL)
         return 0;
     pl_cold_alert_poll();
-    if (!pl_cold_alert_is_due(&router->parking.alert) || pl_router_refresh_snapshot(router) != 0)
+    if (!pl_cold_alert_is_due(&router->cold_queue.alert) || pl_router_refresh_snapshot(router) != 0)
         return 0;
-    return pl_parking_wait(&router->parking, router->read_context.snapshot, router->options.partition_count,
-                           op, &router->disk_wait);
+    return pl_cold_queue_wait(&router->cold_queue, router->read_context.snapshot,
+                              router->options.partition_count, op, &router->disk_wait);
 }
 
-/* A replica that has replaced the one it was parked at may still be empty. */
+/* A replica that has replaced the one it was set aside at may still be empty. */
 static bool resume(struct pl_router *router, struct pl_operation *op)
 {
-    uint32_t generation = op->parked->generation;
-    int rc = op->parked->rc;
+    uint32_t generation = op->cold->generation;
+    int rc = op->cold->rc;
 
-    op->parked = NULL;
+    op->cold = NULL;
     if (generation != router->generation || rc == PL_ENOTLEADER)
         return complete(op, pl_router_refuse_without_lead(router, op));
     if (rc == PL_EOVERLOAD)
         pl_operation_refuse(op, rc,
                             "this read has waited %d seconds for the disk: try again, or set a lower limit",
-                            PL_PARKING_WAIT_S);
+                            PL_COLD_WAIT_S);
     if (rc != 0)
         return complete(op, rc);
     return check_after_wait(router, op) != 0 || start(router, op);
@@ -370,16 +370,16 @@ static bool resume(struct pl_router *router, struct pl_operation *op)
 
 static bool run(struct pl_router *router, struct pl_operation *op)
 {
-    if (op->parked != NULL)
+    if (op->cold != NULL)
         return resume(router, op);
     if (router->replica.state == NULL)
         return complete(op, pl_router_refuse_without_lead(router, op));
     if (prepare(router, op) != 0)
         return true;
-    if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op) &&
+    if (router->options.callbacks.load != NULL && pl_cold_queue_is_due(&router->cold_queue, op) &&
         op->name != PL_OP_REGION_READ)
-        return park_or_start(router, op);
-    if (router->disk_wait.note != NULL && pl_router_fetch_children(router, op) != 0)
+        return load_or_start(router, op);
+    if (router->disk_wait.note != NULL && pl_router_load_children(router, op) != 0)
         return complete(op, PL_EOVERLOAD);
     return start(router, op);
 }
@@ -416,8 +416,8 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_operation *batch = op->parent;
 
-    if (op->parked != NULL) {
-        pl_parking_fetched(&router->parking, op);
+    if (op->cold != NULL) {
+        pl_cold_queue_loaded(&router->cold_queue, op);
         return;
     }
     /* The next read must see what was acknowledged. */

@@ -36,8 +36,8 @@ struct pl_ownership;
 struct pl_router_callbacks {
     /** Hand `op` to shard `shard`. From now on it belongs to the shard, until pl_router_returned(). */
     void (*submit)(void *state, uint32_t shard, struct pl_operation *op);
-    /** Hand a cold `op` to the replica's fetcher, until pl_router_returned(). NULL: nothing is parked (parking.h). */
-    void (*fetch)(void *state, struct pl_operation *op);
+    /** Hand a cold `op` to the replica's loader, until pl_router_returned(). NULL: nothing is set aside (cold_queue.h). */
+    void (*load)(void *state, struct pl_operation *op);
     /** The newest set of tables, with a reference for the caller. Never NULL. */
     struct pl_tables *(*tables)(void *state);
     /** How many items the background filling of index `id` has gone through; 0 when it has not begun. */
@@ -92,7 +92,7 @@ int pl_router_set_replica(struct pl_router *router, const struct pl_router_repli
 /**
  * Run or send `op`. True: it is complete, `op->reply` is set, and `op->done` is not called. Rows were given
  * to `op->row`. False: it travels, and `op->done` will be called exactly once, later, on this thread. If it is
- * parked, `op->resume` is called instead.
+ * set aside, `op->resume` is called instead.
  */
 bool pl_router_run(struct pl_router *router, struct pl_operation *op);
 
@@ -130,7 +130,7 @@ bool pl_router_simple_get(struct pl_router *router, struct pl_operation *op,
 /** `done` of a routed read calls this if `op->plan.has_waited`. Then the read is complete, as after pl_router_run(). */
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op);
 
-/** A write came back from its shard: completes it (or its batch) by calling `done`. One that is back from the fetcher resumes. */
+/** A write came back from its shard: completes it (or its batch) by calling `done`. One that is back from the loader resumes. */
 void pl_router_returned(struct pl_router *router, struct pl_operation *op);
 
 /**
@@ -146,13 +146,13 @@ void pl_router_release_snapshot(struct pl_router *router);
  * called when the pages are cached, and need not run the operation.
  */
 bool pl_router_checks_next(struct pl_router *router);
-bool pl_router_park_if_cold(struct pl_router *router, struct pl_snapshot *snapshot, struct pl_operation *op);
+bool pl_router_load_if_cold(struct pl_router *router, struct pl_snapshot *snapshot, struct pl_operation *op);
 
 /** For `op->resume`: let the next pl_router_run() fail with PL_ENOTLEADER, and do nothing. */
-void pl_router_refuse_parked(struct pl_operation *op);
+void pl_router_refuse_cold(struct pl_operation *op);
 
-/** True while the fetcher has operations of this router. */
-bool pl_router_has_parked(const struct pl_router *router);
+/** True while the loader has operations of this router. */
+bool pl_router_has_cold(const struct pl_router *router);
 
 /**
  * For a thread that serves one request at a time. From now on the router reads the cold pages of its operations on this thread, before
@@ -166,7 +166,7 @@ void pl_router_set_disk_wait(struct pl_router *router, bool (*on_disk_wait)(void
  * Do the same for the prepared children of `op`, without running it, so that the shard need not wait for their old items.
  * It may renew the snapshot, so call pl_router_release_snapshot() before the thread sleeps. PL_EOVERLOAD, as above.
  */
-int pl_router_fetch_children(struct pl_router *router, struct pl_operation *op);
+int pl_router_load_children(struct pl_router *router, struct pl_operation *op);
 
 /** Release the router's snapshot, and return it. With `keeps`, the caller renews it, and all reads use it as it is until the next call. */
 struct pl_snapshot *pl_router_keep_snapshot(struct pl_router *router, bool keeps);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/failure_streak.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 enum {
     SHOWN_MS = 60 * 1000,

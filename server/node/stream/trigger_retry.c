@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/trigger_internal.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/records/change.h"
 
 /*

@@ -2,7 +2,7 @@
 #include "node/task/authorities.h"
 
 #include "base/clock.h"
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include <dlfcn.h>
 #include <pthread.h>

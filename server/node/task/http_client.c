@@ -2,7 +2,7 @@
 #include "node/task/http_client.h"
 
 #include "base/clock.h"
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/task/authorities.h"
 #include "node/task/url.h"
 
@@ -265,7 +265,7 @@ static int take_handle(struct pl_http_client *client, uint64_t origin_hash, uint
         bool is_wanted = origin->hash == origin_hash;
 
         if (may_be_closed(origin) || (is_wanted && idle_ms_max != 0 && origin->fd >= 0 &&
-                                      pl_deadline_passed(now_ns(), origin->idle_since_ns, idle_ms_max)))
+                                      pl_timed_wait_passed(now_ns(), origin->idle_since_ns, idle_ms_max)))
             close_handle(remove_origin(client, i));
         else if (is_wanted)
             client->curl = remove_origin(client, i);

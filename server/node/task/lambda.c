@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/lambda.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "model/json/any.h"
 
 #include <pthread.h>
@@ -35,7 +35,7 @@ static struct caller **link_to(const struct caller *caller)
 
 static void join_queue(struct caller *caller)
 {
-    pl_deadline_cond_init(&caller->wake);
+    pl_timed_wait_cond_init(&caller->wake);
     pthread_mutex_lock(&callers_lock);
     *link_to(NULL) = caller;
     pthread_mutex_unlock(&callers_lock);
@@ -54,7 +54,7 @@ static void leave_queue(struct caller *caller)
 /* If it is not the caller's turn, this waits a little before it says so. */
 static bool has_turn(struct caller *caller, uint32_t concurrency)
 {
-    struct timespec until = pl_deadline_in(POLL_MS * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(POLL_MS * PL_MS_NS);
     uint32_t ahead = 0;
 
     pthread_mutex_lock(&callers_lock);

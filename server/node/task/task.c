@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/task.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
 #include "engine/script/diagnostics/sentence.h"

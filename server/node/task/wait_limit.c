@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/wait_limit.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include <stdlib.h>
 

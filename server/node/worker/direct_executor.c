@@ -195,7 +195,7 @@ static int run_dry(struct pl_direct_executor *direct, struct pl_operation *op)
     return pl_eager_dry_run(&direct->eager, op, &rc) ? rc : direct->view->evaluate(direct->view->shard, op);
 }
 
-static bool fetch_items(struct pl_executor *executor, struct pl_operation *request)
+static bool load_items(struct pl_executor *executor, struct pl_operation *request)
 {
     struct pl_direct_executor *direct = direct_of(executor);
     uint32_t count;
@@ -248,7 +248,7 @@ static int init(struct pl_direct_executor *direct, const struct pl_workers_optio
                                              .wait = wait_for_nothing,
                                              .tables = tables,
                                              .is_spread = is_spread,
-                                             .fetch_items = fetch_items,
+                                             .load_items = load_items,
                                              .script_log = options->script_log,
                                              .budget = &direct->budget,
                                              .is_direct = true,

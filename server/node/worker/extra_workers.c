@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/extra_workers.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 enum { PAUSE_AFTER_FAILURE_MS = 1000 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/limited_run.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 
 enum {

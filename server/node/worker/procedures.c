@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/procedures.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
 #include "node/procedure/live_read.h"
@@ -80,7 +80,7 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
                                                  .clock = pl_workers_script_clock(&procedures->pool) };
     pthread_mutex_init(&procedures->lock, NULL);
     for (uint32_t i = 0; i < procedures->pool.capacity; i++)
-        pl_deadline_cond_init(&procedures->wake[i]);
+        pl_timed_wait_cond_init(&procedures->wake[i]);
     if (options->threads &&
         (procedures->direct = pl_direct_new(&procedures->pool.all[count], &procedures->awaits_modules, counts,
                                             &procedures->scores)) == NULL) {
@@ -186,7 +186,7 @@ static int run_function(struct worker *worker, struct pl_operation *op, struct p
     executor->migration_patience_ms = budget_ms != 0 ? budget_ms : procedures->eval.time_ms;
     rc = pl_procedure_run(op, script, &procedures->eval, &worker->runner, &worker->scratch);
     if (rc == 0 && budget_ms == 0 && op->child_count > 0) /* the commit reads the old items of its writes */
-        (void)pl_executor_fetch_items(executor, op);
+        (void)pl_executor_load_items(executor, op);
     executor->migration_patience_ms = 0;
     executor->guesses = NULL;
     if (budget_ms == 0)
@@ -382,7 +382,8 @@ static bool sleep_until_woken(struct worker *worker)
     pthread_cond_t *wake = &procedures->wake[place_of(worker)];
     uint64_t bit = UINT64_C(1) << place_of(worker);
     bool is_extra = pl_worker_is_extra(worker->base), is_over = false;
-    struct timespec until = is_extra ? pl_deadline_in(PL_EXTRA_IDLE_MS * PL_MS_NS) : (struct timespec){ 0 };
+    struct timespec until =
+        is_extra ? pl_timed_wait_end(PL_EXTRA_IDLE_MS * PL_MS_NS) : (struct timespec){ 0 };
 
     procedures->sleepers |= bit;
     while ((procedures->sleepers & bit) != 0 && !is_over && !atomic_load(&procedures->pool.stopping))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/relay.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 void pl_relay_init(struct pl_relay *relay)
 {
@@ -42,7 +42,7 @@ void pl_relay_post(struct pl_relay *relay, struct pl_relay_request *request)
 
 bool pl_relay_poll(struct pl_relay_request *request, uint64_t time_ns)
 {
-    struct timespec until = pl_deadline_in(time_ns);
+    struct timespec until = pl_timed_wait_end(time_ns);
 
     if (sem_clockwait(&request->finished, CLOCK_MONOTONIC, &until) != 0)
         return false;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/tasks.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/stream/dead_letters.h"
 #include "node/task/http_client.h"
 #include "node/worker/jobs.h"
@@ -151,7 +151,7 @@ uint64_t pl_tasks_turn(struct pl_tasks *tasks, uint32_t time_ms)
 
 static void sleep_for(struct pl_tasks *tasks, uint64_t wait_ms)
 {
-    struct timespec until = pl_deadline_in(sooner(wait_ms, POLL_MS) * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(sooner(wait_ms, POLL_MS) * PL_MS_NS);
 
     pthread_mutex_lock(&tasks->lock);
     while (!tasks->woken && wait_ms > 0) {
@@ -396,7 +396,7 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     tasks->runs_jobs = runs_jobs;
     pl_jobs_init(&tasks->jobs, tasks->pool, &tasks->options);
     pthread_mutex_init(&tasks->lock, NULL);
-    pl_deadline_cond_init(&tasks->wake);
+    pl_timed_wait_cond_init(&tasks->wake);
     *out = tasks;
     return 0;
 }

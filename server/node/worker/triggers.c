@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/triggers.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "node/stream/dead_letters.h"
 #include "node/stream/feed.h"
 #include "node/worker/extra_workers.h"
@@ -84,9 +84,9 @@ int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers
     pl_workers_init(&triggers->pool, options, (uint32_t)options->settings->trigger_threads, &triggers->slots);
     pthread_mutex_init(&triggers->lock, NULL);
     pl_run_slots_init(&triggers->slots, triggers->pool.count, &triggers->lock, slot_lent);
-    pl_deadline_cond_init(&triggers->has_slot);
-    pl_deadline_cond_init(&triggers->wake);
-    pl_deadline_cond_init(&triggers->urgent);
+    pl_timed_wait_cond_init(&triggers->has_slot);
+    pl_timed_wait_cond_init(&triggers->wake);
+    pl_timed_wait_cond_init(&triggers->urgent);
     *out = triggers;
     return 0;
 }
@@ -517,7 +517,7 @@ static bool await_slot(struct worker *worker)
 
     if (triggers->pool.slots == NULL || pl_run_slots_free(&triggers->slots, PL_SLOT_ORDINARY) > 0)
         return true;
-    until = pl_deadline_in(ROUND_NS);
+    until = pl_timed_wait_end(ROUND_NS);
     (void)pthread_cond_timedwait(&triggers->has_slot, &triggers->lock, &until);
     return false;
 }
@@ -581,7 +581,7 @@ static void sleep_until(struct worker *worker, uint64_t due_ns)
 {
     struct pl_triggers *triggers = worker->triggers;
     uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
-    struct timespec until = pl_deadline_in(due_ns > now_ns && due_ns != UINT64_MAX ? due_ns - now_ns : 0);
+    struct timespec until = pl_timed_wait_end(due_ns > now_ns && due_ns != UINT64_MAX ? due_ns - now_ns : 0);
     bool timed_out = due_ns <= now_ns;
 
     pthread_mutex_lock(&triggers->lock);
@@ -608,7 +608,7 @@ static void keep_apart(struct worker *worker)
     uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock),
              next_ns = worker->round_ns + ROUND_NS;
     bool over = now_ns >= next_ns || next_ns - now_ns > ROUND_NS;
-    struct timespec until = pl_deadline_in(over ? 0 : next_ns - now_ns);
+    struct timespec until = pl_timed_wait_end(over ? 0 : next_ns - now_ns);
 
     pthread_mutex_lock(&triggers->lock);
     while (!over && !atomic_load(&worker->base->has_next_script) && !atomic_load(&triggers->pool.stopping) &&

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/worker.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/runner.h"
@@ -231,7 +231,7 @@ static bool on_disk_wait(void *state, bool begins)
     struct pl_worker *worker = state;
 
     if (!begins) {
-        pl_fetcher_count_other(worker->pool->options.attachments->replica->fetcher);
+        pl_cold_loader_count_other(worker->pool->options.attachments->replica->loader);
         pl_worker_end_wait(worker);
     } else if (!pl_worker_begin_wait(worker) && worker->limited != NULL) {
         pl_worker_end_wait(worker);
@@ -291,11 +291,11 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
         copy_from_snapshot(op, &op->reply.last_key);
 }
 
-static bool fetch_items(struct pl_executor *executor, struct pl_operation *request)
+static bool load_items(struct pl_executor *executor, struct pl_operation *request)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
-    return pl_router_fetch_children(pl_attachment_router(worker->attachment), request) == 0;
+    return pl_router_load_children(pl_attachment_router(worker->attachment), request) == 0;
 }
 
 static void wake(void *state)
@@ -386,7 +386,7 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                               .is_spread = is_spread,
                               .pause = pause_function,
                               .pin = pin,
-                              .fetch_items = options->threads ? fetch_items : NULL,
+                              .load_items = options->threads ? load_items : NULL,
                               .script_log = options->script_log,
                               .run_lock = options->threads ? options->run_lock : NULL,
                               .slice_lock = options->threads ? &worker->pool->slice_lock : NULL,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/worker_relay.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/prepare.h"
 #include "model/wire.h"

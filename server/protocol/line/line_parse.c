@@ -741,7 +741,7 @@ static int take_deadline(struct pl_line_parser *p)
                              "DEADLINE must be the last clause, with a time in milliseconds since 1970");
     if (p->op->asked.token.data == NULL)
         return pl_reason_set(p->why, PL_EINVALID, "a deadline needs a token");
-    pl_attempt_set_deadline_ms(p->op, deadline_ms);
+    p->op->asked.call.deadline_ms = deadline_ms;
     p->line->deadline_len = (uint32_t)(p->line->rest.len - before.len);
     p->at = p->end;
     return 0;

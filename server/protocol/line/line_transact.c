@@ -381,7 +381,7 @@ static int take_wait(struct pl_line_parser *p)
         return pl_line_expected(p, "a number of milliseconds after WAIT");
     if (rc != 0)
         return pl_reason_set(p->why, PL_EINVALID, "a call can wait for at most %d ms", PL_WAIT_MS_MAX);
-    pl_call_set_wait_ms(p->op, wait_ms);
+    p->op->asked.call.wait_ms = wait_ms;
     p->line->word = digits;
     p->at = pl_line_skip_space(p->at + digits.len, p->end);
     return 0;

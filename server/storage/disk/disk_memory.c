@@ -2,9 +2,9 @@
 #include "storage/disk/disk_memory.h"
 
 #include "base/clock.h"
-#include "base/deadline.h"
 #include "base/folder.h"
 #include "base/machine.h"
+#include "base/timed_wait.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -369,7 +369,7 @@ static uint64_t room_above_reserve(uint64_t file_bytes)
 
     pthread_mutex_lock(&machine.lock);
     now_ns = pl_clock_monotonic_ns(&clock);
-    if (machine.free_bytes < PLENTY_BYTES || pl_deadline_passed(now_ns, machine.read_ns, READING_MS)) {
+    if (machine.free_bytes < PLENTY_BYTES || pl_timed_wait_passed(now_ns, machine.read_ns, READING_MS)) {
         machine.total_bytes = pl_machine_memory_bytes();
         machine.free_bytes = pl_machine_free_memory_bytes();
         machine.read_ns = now_ns;

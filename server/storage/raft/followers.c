@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/raft/followers.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 enum {
     FREE_LAG_BYTES = 16 << 20,

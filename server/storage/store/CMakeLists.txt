@@ -23,7 +23,7 @@ add_library(pl_storage_store STATIC
   merge_plan.c
   pacer.c
   page_cache.c
-  page_fetcher.c
+  page_loader.c
   piece.c
   piece_cursor.c
   piece_writer.c
@@ -40,7 +40,7 @@ add_library(pl_storage_store STATIC
   state.c
   store.c
   store_cursor.c
-  store_fetch.c
+  store_load.c
   store_holes.c
   store_lock.c
   store_prefetch.c

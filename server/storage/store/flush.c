@@ -5,7 +5,7 @@
 #include "storage/store/leaf_filler.h"
 #include "storage/store/leaf_packer.h"
 #include "storage/store/merge.h"
-#include "storage/store/page_fetcher.h"
+#include "storage/store/page_loader.h"
 #include "storage/store/run_writer.h"
 #include "storage/store/store_internal.h"
 #include "storage/store/write_behind.h"
@@ -23,7 +23,7 @@ struct flush {
     struct pl_leaf_packer packer;
     uint64_t replaced_bytes, dirty_bytes; /* of the tree's pages, in this call */
     atomic_size_t *done_count;
-    struct pl_page_fetcher fetcher;
+    struct pl_page_loader loader;
     struct pl_write_behind behind;
     bool is_tight;                       /* the store has runs, and the flush may lack space */
     bool writes_run;                     /* in this pass over the table. The other pass writes the tree */
@@ -50,7 +50,7 @@ static int pack_leaves(struct flush *flush, const struct round *round)
     int rc = pl_leaf_filler_restore(&flush->filler, round->txn);
 
     return rc != 0 ? rc
-                   : pl_leaf_packer_pack(&flush->packer, round->txn, pl_page_fetcher_is_on(&flush->fetcher));
+                   : pl_leaf_packer_pack(&flush->packer, round->txn, pl_page_loader_is_on(&flush->loader));
 }
 
 static int put_into_tree(struct flush *flush, struct round *round, const struct pl_memtable_entry *entry)
@@ -59,7 +59,7 @@ static int put_into_tree(struct flush *flush, struct round *round, const struct 
 
     if (rc != 0)
         return rc;
-    pl_page_fetcher_advance(&flush->fetcher, round->txn, flush->node, round->is_paced);
+    pl_page_loader_advance(&flush->loader, round->txn, flush->node, round->is_paced);
     rc = pl_leaf_packer_is_due(&flush->packer, round->txn, entry->key) ? pack_leaves(flush, round) : 0;
     if (rc != 0)
         return rc;
@@ -124,8 +124,7 @@ static const struct pl_memtable_node *skip_other_kinds(const void *arg, const st
 static void begin_pass(struct flush *flush, const struct pl_memtable_node *first)
 {
     flush->node = first;
-    flush->fetcher =
-        (struct pl_page_fetcher){ .table = flush->table, .skip = skip_other_kinds, .arg = flush };
+    flush->loader = (struct pl_page_loader){ .table = flush->table, .skip = skip_other_kinds, .arg = flush };
 }
 
 /*
@@ -135,7 +134,7 @@ static void begin_pass(struct flush *flush, const struct pl_memtable_node *first
 static bool is_paced(const struct flush *flush)
 {
     const struct pl_pacer *pacer = &flush->store->pacer;
-    bool is_cold = flush->run.runs == NULL && pl_page_fetcher_is_on(&flush->fetcher);
+    bool is_cold = flush->run.runs == NULL && pl_page_loader_is_on(&flush->loader);
 
     return (flush->progress->phase == PL_FLUSH_STAGES || is_cold) &&
            pl_store_tree_bytes(flush->store) > PACED_TREE_BYTES_MIN && atomic_load(&pacer->is_on) &&
@@ -200,7 +199,7 @@ static int write_round(struct flush *flush)
     uint64_t cold_bytes = 0;
 
     if (rc == 0 && round.txn != NULL) {
-        if (round.is_paced && pl_page_fetcher_is_on(&flush->fetcher))
+        if (round.is_paced && pl_page_loader_is_on(&flush->loader))
             cold_bytes = (uint64_t)totals->leaves * flush->store->page_bytes;
         flush->replaced_bytes += (uint64_t)(totals->leaves * flush->store->page_bytes + totals->value_bytes);
         flush->dirty_bytes += pl_txn_dirty_bytes(round.txn);

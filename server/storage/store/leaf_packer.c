@@ -4,7 +4,7 @@
 #include "base/fields.h"
 #include "storage/store/leaf_put.h"
 #include "storage/store/page.h"
-#include "storage/store/page_fetcher.h"
+#include "storage/store/page_loader.h"
 #include "storage/store/store_internal.h"
 
 enum {
@@ -159,7 +159,7 @@ static bool check_window(const struct packing *packing, struct pl_txn *txn, int6
     const struct pl_write_totals *now = &txn->store->write_check.totals;
 
     if (is_cold && now->skipped_leaves > packer->before.skipped_leaves)
-        pl_page_fetcher_request_range(txn, packer->first, packer->last, leaves_max);
+        pl_page_loader_request_range(txn, packer->first, packer->last, leaves_max);
     return pl_write_check_range(txn, packer->first, packer->last, leaves_max,
                                 copy_bytes_max(packing) + now->value_bytes - packer->before.value_bytes);
 }

@@ -2,7 +2,7 @@
 #include "storage/store/pacer.h"
 
 #include "base/clock.h"
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 enum {
     FACTOR =
@@ -24,8 +24,8 @@ void pl_pacer_refill(struct pl_pacer *pacer, uint64_t now_ns)
     if (by_writes > 0)
         pacer->applied_ns = now_ns;
     by_time = (now_ns - pacer->seen_ns) / 1000 *
-              (pl_deadline_passed(now_ns, pacer->applied_ns, IDLE_AFTER_MS) ? IDLE_BYTES_PER_MS
-                                                                            : BUSY_BYTES_PER_MS) /
+              (pl_timed_wait_passed(now_ns, pacer->applied_ns, IDLE_AFTER_MS) ? IDLE_BYTES_PER_MS
+                                                                              : BUSY_BYTES_PER_MS) /
               1000;
     by_time = (uint64_t)((double)by_time / (1 + pacer->slowdown));
     earned = (by_writes > by_time ? by_writes : by_time) * (pacer->lags ? 2 : 1);

@@ -6,7 +6,7 @@
 #include "storage/store/store_internal.h"
 
 enum {
-    READ_AHEAD_AFTER_BYTES = 48 << 10, /* a shorter walk was fetched before, if it was cold (store_probe.c) */
+    READ_AHEAD_AFTER_BYTES = 48 << 10, /* a shorter walk was loaded before, if it was cold (store_probe.c) */
     READ_AHEAD_BYTES_MAX = 1 << 20,
     LONG_BLOCK_BYTES = 16 << 10,
     SCRUB_BLOCKS = 64,

@@ -470,9 +470,9 @@ bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_ran
            pl_txn_is_cold(snapshot->txn, range);
 }
 
-void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count)
+void pl_snapshot_load(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count)
 {
-    (void)pl_txn_fetch(snapshot->txn, ranges, count);
+    (void)pl_txn_load(snapshot->txn, ranges, count);
 }
 
 void pl_snapshot_set_probe(struct pl_snapshot *snapshot, struct pl_page_probe *probe)

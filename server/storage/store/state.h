@@ -133,8 +133,8 @@ void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *k
 /** True if a read of `range` would have to wait for the disk. See pl_txn_is_cold(). */
 bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
 
-/** See pl_txn_fetch(). */
-void pl_snapshot_fetch(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count);
+/** See pl_txn_load(). */
+void pl_snapshot_load(struct pl_snapshot *snapshot, const struct pl_store_range *ranges, size_t count);
 
 /** See pl_cursor_set_probe(). It applies to the walks of a renewed snapshot, and not to its gets. */
 void pl_snapshot_set_probe(struct pl_snapshot *snapshot, struct pl_page_probe *probe);

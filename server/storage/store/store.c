@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/store_internal.h"
 
-#include "base/deadline.h"
 #include "base/machine.h"
 #include "base/owner.h"
+#include "base/timed_wait.h"
 #include "storage/disk/xxh3.h"
 #include "storage/store/compression.h"
 #include "storage/store/leaf_put.h"
@@ -319,7 +319,7 @@ static struct pl_store *new_store(const char *path, const struct pl_store_option
     if (store == NULL)
         return NULL;
     pthread_mutex_init(&store->gate, NULL);
-    pl_deadline_cond_init(&store->gate_moved);
+    pl_timed_wait_cond_init(&store->gate_moved);
     store->path = strdup(path);
     store->writing = calloc(1, sizeof *store->writing);
     store->logger = options->logger;
@@ -458,7 +458,7 @@ void pl_store_leave(struct pl_store *store)
 /* With `gate` held. False: somebody did not let go in time. */
 static bool wait_until_empty(struct pl_store *store)
 {
-    struct timespec until = pl_deadline_in(GROW_PATIENCE_NS);
+    struct timespec until = pl_timed_wait_end(GROW_PATIENCE_NS);
 
     while (atomic_load(&store->holders) != 0)
         if (pthread_cond_timedwait(&store->gate_moved, &store->gate, &until) == ETIMEDOUT)

@@ -127,7 +127,7 @@ struct pl_store_range {
     uint16_t leaves_max; /* that the walk is likely to need after its first */
     bool is_descending;
     uint16_t
-        walked_keys; /* if not 0, a fetch walks upwards over so many keys and their values, or over 1 MiB */
+        walked_keys; /* if not 0, a load walks upwards over so many keys and their values, or over 1 MiB */
 };
 
 /**
@@ -143,8 +143,8 @@ bool pl_txn_is_cold(struct pl_txn *txn, const struct pl_store_range *range);
  * Read the pages of these ranges into the page cache, all at the same time, and wait for them. Returns the number of reads
  * from the disk. A write transaction must make its first call before its first write.
  */
-enum { PL_STORE_FETCH_MAX = 128 };
-size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count);
+enum { PL_STORE_LOAD_MAX = 128 };
+size_t pl_txn_load(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count);
 
 /**
  * Decides when reading ahead is worth a check of whether pages are cold: for a small sample, and always for as long as that saves

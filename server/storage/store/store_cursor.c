@@ -38,7 +38,7 @@ struct pl_cursor {
     /* Only for prefetching. If these are wrong, the walk is slower, but gives the same records. */
     struct pl_store_slot branch; /* the node that points to `next_leaf` */
     const uint8_t *next_leaf;    /* NULL: not known */
-    uint32_t fetched_bytes;      /* of that leaf */
+    uint32_t prefetched_bytes;   /* of that leaf */
 
     struct pl_txn *txn;
     struct read_ahead leaves, values;
@@ -70,7 +70,7 @@ static bool find_node(struct pl_cursor *cursor, const uint8_t *key)
 }
 
 /* All of its nodes at once: the walk then waits once for memory, and not at each of them. */
-static void fetch_nodes(const struct pl_cursor *cursor)
+static void prefetch_nodes(const struct pl_cursor *cursor)
 {
     uint32_t page_bytes = cursor->store->page_bytes, upper = pl_page_upper(cursor->page);
 
@@ -90,7 +90,7 @@ static void enter_leaf(struct pl_cursor *cursor, const uint8_t *key)
     cursor->page = page;
     cursor->count = (lower - PL_PAGE_HEADER_BYTES) / 2u;
     if (find_node(cursor, key))
-        fetch_nodes(cursor);
+        prefetch_nodes(cursor);
     else
         cursor->page = NULL;
 }
@@ -167,18 +167,18 @@ static void find_next_leaf(struct pl_cursor *cursor)
 
     cursor->branch.index++;
     cursor->next_leaf = has_branch ? leaf_of_branch(cursor) : NULL;
-    cursor->fetched_bytes = 0;
+    cursor->prefetched_bytes = 0;
 }
 
 /* A little with each step, because the processor waits when too many loads are under way. */
-static inline void fetch_next_leaf(struct pl_cursor *cursor)
+static inline void prefetch_next_leaf(struct pl_cursor *cursor)
 {
     enum { STEP_BYTES = 512 };
 
-    if (cursor->next_leaf == NULL || cursor->fetched_bytes >= cursor->store->page_bytes)
+    if (cursor->next_leaf == NULL || cursor->prefetched_bytes >= cursor->store->page_bytes)
         return;
-    pl_prefetch(cursor->next_leaf + cursor->fetched_bytes, STEP_BYTES);
-    cursor->fetched_bytes += STEP_BYTES;
+    pl_prefetch(cursor->next_leaf + cursor->prefetched_bytes, STEP_BYTES);
+    cursor->prefetched_bytes += STEP_BYTES;
 }
 
 /* ---- reading ahead ---- */
@@ -488,7 +488,7 @@ size_t pl_cursor_next_many(struct pl_cursor *cursor, struct pl_bytes prefix, str
             cursor->at--;
             break;
         }
-        fetch_next_leaf(cursor);
+        prefetch_next_leaf(cursor);
     }
     return count;
 }

@@ -238,7 +238,7 @@ static size_t fetch_keys(struct pl_txn *txn, const struct pl_bytes *keys, size_t
 
     for (size_t i = 0; i < count; i++)
         ranges[i] = (struct pl_store_range){ .key = keys[i] };
-    return pl_txn_fetch(txn, ranges, count);
+    return pl_txn_load(txn, ranges, count);
 }
 
 static size_t prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The moves of a cursor that has a probe (store.h). They come to the same pages as LMDB's moves and those within a piece, but ask the
- * kernel before they touch one. Their records only decide what is fetched, so a mistake here can cost time, but changes no result.
+ * kernel before they touch one. Their records only decide what is loaded, so a mistake here can cost time, but changes no result.
  */
 #include "storage/store/store_internal.h"
 

@@ -2,7 +2,7 @@
 #include "storage/store/write_behind.h"
 
 #include "base/clock.h"
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "storage/disk/disk.h"
 #include "storage/store/store_internal.h"
 

@@ -1,7 +1,7 @@
 pl_unit_test(bytes_test pl_base)
 pl_unit_test(pace_test pl_base)
 pl_unit_test(prometheus_test pl_base)
-pl_unit_test(deadline_test pl_base Threads::Threads)
+pl_unit_test(timed_wait_test pl_base Threads::Threads)
 pl_unit_test(descriptors_test pl_base)
 pl_unit_test(logger_test pl_base)
 pl_unit_test(machine_test pl_base)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/pace.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "test.h"
 
 #include <sys/param.h>

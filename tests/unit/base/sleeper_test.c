@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/sleeper.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include "test.h"
 
@@ -60,7 +60,7 @@ static void no_wake_up_is_lost(void)
 
 static void a_sleep_ends_at_its_deadline(void)
 {
-    struct timespec until = pl_deadline_in(20 * PL_MS_NS), now;
+    struct timespec until = pl_timed_wait_end(20 * PL_MS_NS), now;
     struct table table;
 
     sit_down(&table);
@@ -68,7 +68,7 @@ static void a_sleep_ends_at_its_deadline(void)
     while (pl_sleeper_sleep(&table.players[0], &table.lock, &until))
         ;
     pthread_mutex_unlock(&table.lock);
-    now = pl_deadline_in(0);
+    now = pl_timed_wait_end(0);
     CHECK(now.tv_sec > until.tv_sec || (now.tv_sec == until.tv_sec && now.tv_nsec >= until.tv_nsec));
     get_up(&table);
 }
@@ -82,7 +82,7 @@ static void who_is_awake_is_not_woken(void)
     pthread_mutex_lock(&table.lock);
     pl_sleeper_unlock_and_wake(&table.players[0], &table.lock);
     pthread_mutex_lock(&table.lock);
-    until = pl_deadline_in(PL_MS_NS);
+    until = pl_timed_wait_end(PL_MS_NS);
     CHECK(!pl_sleeper_sleep(&table.players[0], &table.lock, &until));
     pthread_mutex_unlock(&table.lock);
     get_up(&table);

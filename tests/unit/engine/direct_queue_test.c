@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/shard/direct_queue.h"
 #include "test.h"
 

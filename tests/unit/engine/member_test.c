@@ -3,7 +3,7 @@
 
 #include "member_rig.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/script/modules/pack.h"
 #include "engine/shard/internal.h"
 

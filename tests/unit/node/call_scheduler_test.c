@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/call_scheduler.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/wait.h"
 #include "test.h"

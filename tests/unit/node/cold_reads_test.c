@@ -2,8 +2,8 @@
 /* Generated reads of a store whose pages were evicted. Page faults show whether a rehearsal has missed a page of the real read. */
 #include "base/machine.h"
 #include "node/node.h"
-#include "node/replica/fetcher.h"
-#include "node/router/parking.h"
+#include "node/replica/cold_loader.h"
+#include "node/router/cold_queue.h"
 #include "protocol/line/line.h"
 
 #include "scratch_tree.h"
@@ -317,7 +317,7 @@ static void check_store(const char *name, bool has_runs, bool compresses)
     close_node();
 }
 
-static void a_cold_read_gives_the_cached_result_and_finds_all_its_pages_fetched(void)
+static void a_cold_read_gives_the_cached_result_and_finds_all_its_pages_loaded(void)
 {
     check_store("tree", false, false);
     check_store("runs", true, false);
@@ -332,29 +332,29 @@ static void post(void *state, struct pl_operation *first)
     sem_post(state);
 }
 
-/* The node has no threads, so the test starts a fetcher. Returns what the scan fails with when it resumes. */
-static int scan_through_fetcher(uint64_t deadline_ms, bool is_abandoned, char sentence[256])
+/* The node has no threads, so the test starts a loader. Returns what the scan fails with when it resumes. */
+static int scan_through_loader(uint64_t deadline_ms, bool is_abandoned, char sentence[256])
 {
     struct pl_rehearsal rehearsal = { 0 };
-    struct pl_parked parked = { .generation = 1, .rehearsal = &rehearsal, .deadline_ms = deadline_ms };
+    struct pl_cold_state cold = { .generation = 1, .rehearsal = &rehearsal, .deadline_ms = deadline_ms };
     atomic_bool has_left = is_abandoned;
-    struct pl_fetcher *fetcher;
+    struct pl_cold_loader *loader;
     struct pl_operation op;
-    sem_t fetched;
+    sem_t loaded;
     int rc;
 
     parse("SCAN Things LIMIT 500", &op);
     run(&op);
     op.reply = (struct pl_reply){ 0 };
-    op.parked = &parked;
+    op.cold = &cold;
     op.is_abandoned = &has_left;
     make_cold();
-    CHECK(sem_init(&fetched, 0, 0) == 0);
-    CHECK(pl_fetcher_start(pl_attachment_replica(world.attachment)->state, PARTITIONS, post, &fetched,
-                           &fetcher) == 0);
-    pl_fetcher_submit(fetcher, &op, &op);
-    CHECK(sem_wait(&fetched) == 0 && pl_fetcher_count(fetcher) == 1);
-    pl_fetcher_stop(fetcher);
+    CHECK(sem_init(&loaded, 0, 0) == 0);
+    CHECK(pl_cold_loader_start(pl_attachment_replica(world.attachment)->state, PARTITIONS, post, &loaded,
+                               &loader) == 0);
+    pl_cold_loader_submit(loader, &op, &op);
+    CHECK(sem_wait(&loaded) == 0 && pl_cold_loader_count(loader) == 1);
+    pl_cold_loader_stop(loader);
     run(&op);
     rc = op.reply.rc;
     CHECK(op.reply.count == (rc == 0 ? 500 : 0) && rehearsal.row_count == op.reply.count);
@@ -363,21 +363,21 @@ static int scan_through_fetcher(uint64_t deadline_ms, bool is_abandoned, char se
     return rc;
 }
 
-static void the_fetcher_gives_up_a_walk_after_its_deadline_or_without_its_client(void)
+static void the_loader_gives_up_a_walk_after_its_deadline_or_without_its_client(void)
 {
     char sentence[256];
 
     make_store("given-up", false, false);
-    CHECK(scan_through_fetcher(UINT64_MAX, false, sentence) == 0);
-    CHECK(scan_through_fetcher(UINT64_MAX, true, sentence) == PL_ECLOSED);
-    CHECK(scan_through_fetcher(pl_machine_uptime_ms() - 1, false, sentence) == PL_EOVERLOAD);
+    CHECK(scan_through_loader(UINT64_MAX, false, sentence) == 0);
+    CHECK(scan_through_loader(UINT64_MAX, true, sentence) == PL_ECLOSED);
+    CHECK(scan_through_loader(pl_machine_uptime_ms() - 1, false, sentence) == PL_EOVERLOAD);
     CHECK(strstr(sentence, "has waited 30 seconds for the disk") != NULL);
     close_node();
 }
 
-static void a_parked_write_that_is_refused_changes_nothing(void)
+static void a_cold_write_that_is_refused_changes_nothing(void)
 {
-    struct pl_parked parked = { .generation = 1 };
+    struct pl_cold_state cold = { .generation = 1 };
     struct pl_operation op;
 
     snprintf(world.path, sizeof world.path, "%s", scratch_path(scratch(), "refused"));
@@ -386,8 +386,8 @@ static void a_parked_write_that_is_refused_changes_nothing(void)
     parse("PUT Things {\"P\":1}", &op);
     run(&op);
     ask("DEL Things {\"P\":1}");
-    op.parked = &parked;
-    pl_router_refuse_parked(&op);
+    op.cold = &cold;
+    pl_router_refuse_cold(&op);
     run(&op);
     CHECK(op.reply.rc == PL_ENOTLEADER);
     ask("GET Things {\"P\":1}");
@@ -429,12 +429,12 @@ int main(void)
 
     RUN(rare_cold_requests_and_page_faults_have_all_requests_checked_for_a_while);
     setenv("TMPDIR", "/var/tmp", 1);
-    RUN(the_fetcher_gives_up_a_walk_after_its_deadline_or_without_its_client);
-    RUN(a_parked_write_that_is_refused_changes_nothing);
+    RUN(the_loader_gives_up_a_walk_after_its_deadline_or_without_its_client);
+    RUN(a_cold_write_that_is_refused_changes_nothing);
     if (statfs(scratch(), &system) != 0 || system.f_type == TMPFS_MAGIC || getpagesize() != 4096)
         puts("skipped: the other test needs /var/tmp on a disk, and pages of 4 KiB");
     else
-        RUN_UNLESS_EMULATED(a_cold_read_gives_the_cached_result_and_finds_all_its_pages_fetched,
+        RUN_UNLESS_EMULATED(a_cold_read_gives_the_cached_result_and_finds_all_its_pages_loaded,
                             NO_COLD_PAGES);
     return test_summary();
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/raft/followers.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "test.h"
 
 #define MIB (UINT64_C(1) << 20)

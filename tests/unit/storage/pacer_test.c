@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/pacer.h"
 
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 #include "test.h"
 
 /* What the pacer earns in `ms`, during which the shard applies `bytes`. */

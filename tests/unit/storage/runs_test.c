@@ -240,7 +240,7 @@ static void evict_pieces(void)
 }
 
 /* A file system in memory evicts nothing, so there this shows only that any range can be asked for. */
-static void what_was_fetched_is_not_cold(void)
+static void what_was_loaded_is_not_cold(void)
 {
     struct pl_reader *reader;
     struct pl_txn *txn;
@@ -253,7 +253,7 @@ static void what_was_fetched_is_not_cold(void)
                                         n % 2 == 0 };
 
         evict_pieces();
-        (void)pl_txn_fetch(txn, &range, 1);
+        (void)pl_txn_load(txn, &range, 1);
         CHECK(!pl_txn_is_cold(txn, &range));
     }
     pl_reader_close(reader);
@@ -322,7 +322,7 @@ int main(void)
     RUN(a_tombstone_that_hides_nothing_is_not_written);
     RUN(deleted_records_give_their_space_back_when_the_deleting_ends);
     RUN(flushes_merge_by_themselves_when_the_runs_become_too_many);
-    RUN(what_was_fetched_is_not_cold);
+    RUN(what_was_loaded_is_not_cold);
     RUN(free_pages_become_holes_when_no_reader_sees_them);
     return test_summary();
 }

@@ -425,7 +425,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.report = PL_CAPACITY_INDEXES;
         break;
     case PL_LUA_WAIT_MS:
-        pl_call_set_wait_ms(op, take_count(L, "wait_ms", 0, PL_WAIT_MS_MAX));
+        op->asked.call.wait_ms = take_count(L, "wait_ms", 0, PL_WAIT_MS_MAX);
         break;
     case PL_LUA_TOKEN:
         return take_expression(L, "token", call, &op->asked.token);

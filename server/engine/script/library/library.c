@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/library/library.h"
 
-#include "base/deadline.h"
 #include "base/feature.h"
+#include "base/timed_wait.h"
 #include "engine/script/db/call_keys.h"
 #include "engine/script/library/bind_json.h"
 #include "engine/script/library/bind_time.h"

@@ -4,9 +4,9 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/sentence.h"
-#include "engine/script/sandbox/deadline.h"
 #include "engine/script/sandbox/free_lists.h"
 #include "engine/script/sandbox/stack_home.h"
+#include "engine/script/sandbox/time_limit.h"
 #include "engine/script/settings.h"
 #include "engine/script/values/bind_refusal.h"
 
@@ -74,7 +74,7 @@ struct pl_sandbox {
 
     enum ending ending;
     bool running, will_restart;
-    struct pl_deadline deadline;
+    struct pl_time_limit time_limit;
     uint64_t looked_ns; /* when the clock was last read */
     bool is_stuck;      /* see is_stuck() */
     uint64_t instructions_left;
@@ -140,7 +140,7 @@ static bool is_late(struct pl_sandbox *s)
     uint64_t now_ns = pl_clock_monotonic_ns(&s->clock);
 
     s->looked_ns = now_ns;
-    return now_ns >= s->deadline.at_ns && !pl_deadline_extend(&s->deadline, s->budget, now_ns);
+    return now_ns >= s->time_limit.at_ns && !pl_time_limit_extend(&s->time_limit, s->budget, now_ns);
 }
 
 static void look_at_clock(struct pl_sandbox *s)
@@ -374,7 +374,7 @@ static const char *ending_sentence(const struct pl_sandbox *s, char text[128])
 {
     switch (s->ending) {
     case OUT_OF_TIME:
-        snprintf(text, 128, "the function" PL_SENTENCE_TIME "%u ms", (unsigned)s->deadline.time_ms);
+        snprintf(text, 128, "the function" PL_SENTENCE_TIME "%u ms", (unsigned)s->time_limit.time_ms);
         break;
     case OUT_OF_INSTRUCTIONS:
         snprintf(text, 128, PL_SENTENCE_INSTRUCTIONS "%llu instructions",
@@ -544,7 +544,7 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
     s->where[0] = s->traceback.position[0] = s->traceback.calls[0] = '\0';
     s->pressed = s->refused = s->capped = s->will_restart = s->is_stuck = false;
     s->looked_ns = pl_clock_monotonic_ns(&s->clock);
-    s->deadline = pl_deadline_begin(s->looked_ns, time_ms, s->limits.counts_cpu_time);
+    s->time_limit = pl_time_limit_begin(s->looked_ns, time_ms, s->limits.counts_cpu_time);
     s->instructions_left = s->limits.instructions;
     s->credit_bytes = CREDIT_BYTES;
     s->work = 0;
@@ -796,7 +796,7 @@ void pl_sandbox_fail_memory(lua_State *L)
 
 void pl_sandbox_extend(lua_State *L, uint32_t time_ms)
 {
-    pl_sandbox_of(L)->deadline.at_ns += (uint64_t)time_ms * 1000000u;
+    pl_sandbox_of(L)->time_limit.at_ns += (uint64_t)time_ms * 1000000u;
 }
 
 void pl_sandbox_abort(lua_State *L)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "storage/store/page_fetcher.h"
+#include "storage/store/page_loader.h"
 
 #include "storage/store/page.h"
 #include "storage/store/page_cache.h"
@@ -19,7 +19,7 @@ enum {
     RUN_BYTES_MAX = 128 << 10, /* the kernel may cut a longer request */
 };
 
-_Static_assert(PL_PAGE_FETCHER_LEVELS *LEAD_PAGES <= PL_PAGE_FETCHER_PAGES_MAX,
+_Static_assert(PL_PAGE_LOADER_LEVELS *LEAD_PAGES <= PL_PAGE_LOADER_PAGES_MAX,
                "a lane's ring holds its pages");
 
 /* ---- pages ---- */
@@ -94,7 +94,7 @@ static uint64_t find_value(const struct pl_store_tree *tree, struct pl_bytes key
 /* ---- lanes ---- */
 
 struct advance {
-    struct pl_page_fetcher *fetcher;
+    struct pl_page_loader *loader;
     const struct pl_store_tree *tree;
     enum level level;
     uint32_t pages_max;
@@ -121,44 +121,44 @@ static const struct pl_memtable_node *pass_page(const struct pl_memtable *table,
 static int fill_lane(void *arg)
 {
     const struct advance *advance = arg;
-    struct pl_page_fetcher *fetcher = advance->fetcher;
-    struct pl_page_fetcher_lane *lane = &fetcher->lanes[advance->level];
+    struct pl_page_loader *loader = advance->loader;
+    struct pl_page_loader_lane *lane = &loader->lanes[advance->level];
     struct run run = { 0 };
 
     while (lane->next != NULL && lane->requested_count - lane->reached_count < advance->pages_max) {
         const struct pl_memtable_node *node = lane->next;
         struct pl_bytes key = pl_memtable_key(node), high;
 
-        lane->needed_by[lane->requested_count++ % PL_PAGE_FETCHER_PAGES_MAX] = node;
+        lane->needed_by[lane->requested_count++ % PL_PAGE_LOADER_PAGES_MAX] = node;
         if (advance->level == VALUES) {
             add_page(advance->tree, &run, find_value(advance->tree, key));
             node = pl_memtable_next(node);
         } else {
             add_page(advance->tree, &run, find_page(advance->tree, key, advance->level, &high));
-            node = high.len == 0 ? NULL : pass_page(fetcher->table, node, high);
+            node = high.len == 0 ? NULL : pass_page(loader->table, node, high);
         }
-        lane->next = fetcher->skip(fetcher->arg, node);
+        lane->next = loader->skip(loader->arg, node);
     }
     request(advance->tree, run);
     return 0;
 }
 
 /* Returns the number of requested pages that only keys after `key` need. */
-static uint32_t reach(struct pl_page_fetcher_lane *lane, struct pl_bytes key)
+static uint32_t reach(struct pl_page_loader_lane *lane, struct pl_bytes key)
 {
     while (lane->reached_count != lane->requested_count &&
-           pl_bytes_compare(pl_memtable_key(lane->needed_by[lane->reached_count % PL_PAGE_FETCHER_PAGES_MAX]),
+           pl_bytes_compare(pl_memtable_key(lane->needed_by[lane->reached_count % PL_PAGE_LOADER_PAGES_MAX]),
                             key) <= 0)
         lane->reached_count++;
     return lane->requested_count - lane->reached_count;
 }
 
 /* A lane is filled several pages at a time, so that consecutive ones share a request. */
-static void advance_lane(struct pl_page_fetcher *fetcher, struct pl_txn *txn, enum level level,
+static void advance_lane(struct pl_page_loader *loader, struct pl_txn *txn, enum level level,
                          const struct pl_memtable_node *node, uint32_t lead_pages)
 {
-    struct advance advance = { fetcher, &txn->tree, level, (level + 1) * lead_pages };
-    struct pl_page_fetcher_lane *lane = &fetcher->lanes[level];
+    struct advance advance = { loader, &txn->tree, level, (level + 1) * lead_pages };
+    struct pl_page_loader_lane *lane = &loader->lanes[level];
 
     if (lane->next == NULL || reach(lane, pl_memtable_key(node)) + lead_pages / 2 > advance.pages_max)
         return;
@@ -171,35 +171,35 @@ static void advance_lane(struct pl_page_fetcher *fetcher, struct pl_txn *txn, en
 /* ---- the interface ---- */
 
 /* A fault shows the first read. Later ones cause few faults, but they count as input. */
-static void check_disk_reads(struct pl_page_fetcher *fetcher)
+static void check_disk_reads(struct pl_page_loader *loader)
 {
     struct rusage usage;
 
     if (getrusage(RUSAGE_THREAD, &usage) != 0)
         return;
-    if (fetcher->key_count > 0 && usage.ru_majflt + usage.ru_inblock != fetcher->disk_read_count)
-        fetcher->on_until_count = fetcher->key_count + ON_KEYS;
-    fetcher->disk_read_count = usage.ru_majflt + usage.ru_inblock;
+    if (loader->key_count > 0 && usage.ru_majflt + usage.ru_inblock != loader->disk_read_count)
+        loader->on_until_count = loader->key_count + ON_KEYS;
+    loader->disk_read_count = usage.ru_majflt + usage.ru_inblock;
 }
 
-void pl_page_fetcher_advance(struct pl_page_fetcher *fetcher, struct pl_txn *txn,
-                             const struct pl_memtable_node *node, bool is_paced)
+void pl_page_loader_advance(struct pl_page_loader *loader, struct pl_txn *txn,
+                            const struct pl_memtable_node *node, bool is_paced)
 {
     uint32_t lead_pages = is_paced ? PACED_LEAD_PAGES : LEAD_PAGES;
     const struct pl_write_check *check = &txn->store->write_check;
 
-    if (fetcher->key_count == 0)
-        fetcher->lanes[VALUES].next = fetcher->lanes[LEAVES].next = fetcher->lanes[BRANCHES].next = node;
-    if (fetcher->key_count % CHECK_KEYS == 0 || fetcher->key_count == FIRST_CHECK_KEYS)
-        check_disk_reads(fetcher);
-    fetcher->key_count++;
-    if (!pl_page_fetcher_is_on(fetcher) || !check->is_on)
+    if (loader->key_count == 0)
+        loader->lanes[VALUES].next = loader->lanes[LEAVES].next = loader->lanes[BRANCHES].next = node;
+    if (loader->key_count % CHECK_KEYS == 0 || loader->key_count == FIRST_CHECK_KEYS)
+        check_disk_reads(loader);
+    loader->key_count++;
+    if (!pl_page_loader_is_on(loader) || !check->is_on)
         return;
-    fetcher->has_long_values = fetcher->has_long_values || check->totals.value_bytes > 0;
-    advance_lane(fetcher, txn, BRANCHES, node, lead_pages);
-    advance_lane(fetcher, txn, LEAVES, node, lead_pages);
-    if (fetcher->has_long_values)
-        advance_lane(fetcher, txn, VALUES, node, lead_pages);
+    loader->has_long_values = loader->has_long_values || check->totals.value_bytes > 0;
+    advance_lane(loader, txn, BRANCHES, node, lead_pages);
+    advance_lane(loader, txn, LEAVES, node, lead_pages);
+    if (loader->has_long_values)
+        advance_lane(loader, txn, VALUES, node, lead_pages);
 }
 
 struct range {
@@ -220,8 +220,8 @@ static int request_range(void *arg)
     return 0;
 }
 
-void pl_page_fetcher_request_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last,
-                                   int64_t leaves_max)
+void pl_page_loader_request_range(struct pl_txn *txn, struct pl_bytes first, struct pl_bytes last,
+                                  int64_t leaves_max)
 {
     if (txn->store->write_check.is_on)
         (void)pl_guard_run(request_range, &(struct range){ &txn->tree, first, last, leaves_max });

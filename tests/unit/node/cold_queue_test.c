@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "node/router/parking.h"
+#include "node/router/cold_queue.h"
 
 #include "node/node.h"
 
@@ -27,11 +27,11 @@ static void change_schema(enum pl_operation_name name, const char *definition)
     pl_operation_deinit(&op);
 }
 
-/* A node without threads has no fetcher. So the read is prepared by one run, and then marked as parked. */
+/* A node without threads has no loader. So the read is prepared by one run, and then marked as cold. */
 static int scan_across(const char *index, enum pl_operation_name change, const char *definition)
 {
     struct pl_router *router = pl_attachment_router(attachment);
-    struct pl_parked parked = { .generation = 1 };
+    struct pl_cold_state cold = { .generation = 1 };
     struct pl_operation op;
     int rc;
 
@@ -40,14 +40,14 @@ static int scan_across(const char *index, enum pl_operation_name change, const c
     op.asked.walk.index_name = pl_str(index);
     CHECK(pl_router_run(router, &op) && op.reply.rc == 0);
     change_schema(change, definition);
-    op.parked = &parked;
+    op.cold = &cold;
     CHECK(pl_router_run(router, &op));
     rc = op.reply.rc;
     pl_operation_deinit(&op);
     return rc;
 }
 
-static void a_parked_read_fails_if_its_table_or_index_was_dropped(void)
+static void a_cold_read_fails_if_its_table_or_index_was_dropped(void)
 {
     struct pl_node_options options = { .settings.path = scratch(),
                                        .settings.sync.mode = PL_SYNC_NEVER,
@@ -69,6 +69,6 @@ static void a_parked_read_fails_if_its_table_or_index_was_dropped(void)
 
 int main(void)
 {
-    RUN(a_parked_read_fails_if_its_table_or_index_was_dropped);
+    RUN(a_cold_read_fails_if_its_table_or_index_was_dropped);
     return test_summary();
 }

@@ -188,7 +188,7 @@ static bool check_span(void *arg, struct pl_bytes span)
 
 /* Spans that are on their way from the disk. Any further ones are read too, but nobody waits for them. */
 struct spans {
-    struct pl_bytes at[2 * PL_STORE_FETCH_MAX];
+    struct pl_bytes at[2 * PL_STORE_LOAD_MAX];
     size_t count;
 };
 
@@ -340,7 +340,7 @@ static size_t finish_lookups(struct pl_txn *txn, const struct pl_store_range *ra
     }
 }
 
-/* Each run's filter says maybe to one absent key in a hundred. Then the block that was fetched lacks the key, and an older run has it. */
+/* Each run's filter says maybe to one absent key in a hundred. Then the block that was loaded lacks the key, and an older run has it. */
 static void pass_false_positives(const struct pl_run_list *list, const struct pl_store_range *ranges,
                                  size_t count)
 {
@@ -352,13 +352,13 @@ static void pass_false_positives(const struct pl_run_list *list, const struct pl
             (void)pl_run_lookup(list, ranges[i].key, &unused);
 }
 
-static size_t fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+static size_t load(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
 {
-    struct lookup lookups[PL_STORE_FETCH_MAX];
+    struct lookup lookups[PL_STORE_LOAD_MAX];
     struct spans spans;
     size_t reads;
 
-    PL_ASSERT(count <= PL_STORE_FETCH_MAX);
+    PL_ASSERT(count <= PL_STORE_LOAD_MAX);
     if (!pl_txn_find_tree(txn))
         return 0;
     spans.count = 0;
@@ -377,16 +377,16 @@ static size_t fetch(struct pl_txn *txn, const struct pl_store_range *ranges, siz
     return reads + spans.count;
 }
 
-static int run_fetch(void *arg)
+static int run_load(void *arg)
 {
     const struct request *request = arg;
 
-    return (int)fetch(request->txn, request->ranges, request->count);
+    return (int)load(request->txn, request->ranges, request->count);
 }
 
-size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+size_t pl_txn_load(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
 {
-    int reads = pl_guard_run(run_fetch, &(struct request){ txn, ranges, count });
+    int reads = pl_guard_run(run_load, &(struct request){ txn, ranges, count });
 
     return reads > 0 ? (size_t)reads : 0;
 }

@@ -14,8 +14,8 @@ struct fixture {
     struct pl_store *store;
     struct pl_reader *reader;
     struct pl_txn *txn;
-    char keys[PL_STORE_FETCH_MAX][16];
-    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
+    char keys[PL_STORE_LOAD_MAX][16];
+    struct pl_store_range ranges[PL_STORE_LOAD_MAX];
 };
 
 static bool is_cold(struct pl_txn *txn, struct pl_bytes key)
@@ -51,8 +51,8 @@ static void open_cold(struct fixture *f, uint32_t count)
     CHECK(fd >= 0 && fsync(fd) == 0 && posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) == 0 && close(fd) == 0);
     f->store = open_store("cold", (struct pl_store_options){ 0 });
     CHECK(pl_reader_open(f->store, &f->reader) == 0 && pl_reader_renew(f->reader, &f->txn) == 0);
-    for (uint32_t i = 0; i < PL_STORE_FETCH_MAX; i++)
-        f->ranges[i] = (struct pl_store_range){ .key = key_of(count / 4 + i * count / 2 / PL_STORE_FETCH_MAX,
+    for (uint32_t i = 0; i < PL_STORE_LOAD_MAX; i++)
+        f->ranges[i] = (struct pl_store_range){ .key = key_of(count / 4 + i * count / 2 / PL_STORE_LOAD_MAX,
                                                               f->keys[i]) };
 }
 
@@ -73,28 +73,28 @@ static bool gets_cached(struct fixture *f, uint32_t n)
     return false;
 }
 
-static void check_fetch(uint32_t count, size_t value_bytes)
+static void check_load(uint32_t count, size_t value_bytes)
 {
     struct pl_bytes found;
     struct fixture f;
 
     write_store(count, value_bytes);
     open_cold(&f, count);
-    for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++)
+    for (size_t i = 0; i < PL_STORE_LOAD_MAX; i++)
         CHECK(is_cold(f.txn, f.ranges[i].key));
-    CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) >= PL_STORE_FETCH_MAX);
-    for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++) {
+    CHECK(pl_txn_load(f.txn, f.ranges, PL_STORE_LOAD_MAX) >= PL_STORE_LOAD_MAX);
+    for (size_t i = 0; i < PL_STORE_LOAD_MAX; i++) {
         CHECK(!is_cold(f.txn, f.ranges[i].key));
         CHECK(pl_txn_get(f.txn, f.ranges[i].key, &found) == 0 && found.len == value_bytes);
     }
-    CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) == 0);
+    CHECK(pl_txn_load(f.txn, f.ranges, PL_STORE_LOAD_MAX) == 0);
     close_fixture(&f);
 }
 
-static void a_fetch_reads_leaves_and_long_values_together(void)
+static void a_load_reads_leaves_and_long_values_together(void)
 {
-    check_fetch(KEYS, VALUE_BYTES);
-    check_fetch(LONG_KEYS, LONG_BYTES);
+    check_load(KEYS, VALUE_BYTES);
+    check_load(LONG_KEYS, LONG_BYTES);
 }
 
 /* The kernel shows "rr" among the flags of a map for which it reads single pages. */
@@ -130,7 +130,7 @@ static void a_fault_reads_around_only_on_request(void)
     close_fixture(&f);
 }
 
-static void a_fetch_for_a_walk_ends_with_its_prefix(void)
+static void a_load_for_a_walk_ends_with_its_prefix(void)
 {
     write_store(KEYS, VALUE_BYTES);
     for (int down = 0; down < 2; down++) {
@@ -139,14 +139,14 @@ static void a_fetch_for_a_walk_ends_with_its_prefix(void)
 
         open_cold(&f, KEYS);
         f.ranges[0] = (struct pl_store_range){ key_of(down ? 5299 : 5200, f.keys[0]), 4, 64, down };
-        CHECK(pl_txn_fetch(f.txn, f.ranges, 1) > 0);
+        CHECK(pl_txn_load(f.txn, f.ranges, 1) > 0);
         CHECK(gets_cached(&f, down ? 5200 : 5299));
         CHECK(is_cold(f.txn, key_of(5170, key)) && is_cold(f.txn, key_of(5330, key)));
         close_fixture(&f);
     }
 }
 
-static void a_fetch_walks_over_keys_and_their_long_values(void)
+static void a_load_walks_over_keys_and_their_long_values(void)
 {
     struct fixture f;
     char key[16];
@@ -155,7 +155,7 @@ static void a_fetch_walks_over_keys_and_their_long_values(void)
     open_cold(&f, LONG_KEYS);
     f.ranges[0] = (struct pl_store_range){ key_of(200, f.keys[0]), 4, .walked_keys = 80 };
     CHECK(is_cold(f.txn, key_of(279, key)));
-    pl_txn_fetch(f.txn, f.ranges, 1);
+    pl_txn_load(f.txn, f.ranges, 1);
     for (uint32_t n = 200; n < 280; n++)
         CHECK(!is_cold(f.txn, key_of(n, key)));
     close_fixture(&f);
@@ -196,7 +196,7 @@ static void a_walk_reads_ahead_in_its_direction(void)
     check_walk(LONG_KEYS, 3, -1);
 }
 
-static void a_write_transaction_fetches_between_its_writes(void)
+static void a_write_transaction_loads_between_its_writes(void)
 {
     struct pl_txn *txn;
     struct fixture f;
@@ -204,8 +204,8 @@ static void a_write_transaction_fetches_between_its_writes(void)
     write_store(KEYS, VALUE_BYTES);
     open_cold(&f, KEYS);
     CHECK(pl_txn_begin(f.store, &txn) == 0);
-    for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++) {
-        CHECK(pl_txn_fetch(txn, &f.ranges[i], 1) > 0 && !is_cold(f.txn, f.ranges[i].key));
+    for (size_t i = 0; i < PL_STORE_LOAD_MAX; i++) {
+        CHECK(pl_txn_load(txn, &f.ranges[i], 1) > 0 && !is_cold(f.txn, f.ranges[i].key));
         CHECK(pl_txn_put(txn, f.ranges[i].key, pl_str("new")) == 0);
     }
     CHECK(pl_txn_commit(txn) == 0);
@@ -213,7 +213,7 @@ static void a_write_transaction_fetches_between_its_writes(void)
 }
 
 /* Random bytes in every page but the last leaf, which has the identity, and the branches above it. */
-static void a_fetch_survives_damaged_pages(void)
+static void a_load_survives_damaged_pages(void)
 {
     size_t len, page_bytes = (size_t)getpagesize();
     uint64_t random = 42;
@@ -239,9 +239,9 @@ static void a_fetch_survives_damaged_pages(void)
         scratch_write(scratch_path(scratch(), "cold"), file, len);
         free(file);
         open_cold(&f, count);
-        for (size_t i = 0; i < PL_STORE_FETCH_MAX; i++)
+        for (size_t i = 0; i < PL_STORE_LOAD_MAX; i++)
             f.ranges[i] = (struct pl_store_range){ f.ranges[i].key, 2, 64, i % 2 };
-        CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) > 0);
+        CHECK(pl_txn_load(f.txn, f.ranges, PL_STORE_LOAD_MAX) > 0);
         close_fixture(&f);
     }
 }
@@ -263,7 +263,7 @@ static void a_wrong_page_number_leaves_the_search_to_lmdb(void)
         scratch_write(scratch_path(scratch(), "cold"), file, len);
         free(file);
         open_cold(&f, LONG_KEYS);
-        CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) == 0);
+        CHECK(pl_txn_load(f.txn, f.ranges, PL_STORE_LOAD_MAX) == 0);
         CHECK(pl_txn_get(f.txn, f.ranges[0].key, &found) == 0 && found.len == VALUE_BYTES);
         close_fixture(&f);
     }
@@ -302,13 +302,13 @@ int main(void)
         puts("skipped: the other tests need /var/tmp on a disk, and pages of 4 KiB");
         return test_summary();
     }
-    RUN_UNLESS_EMULATED(a_fetch_reads_leaves_and_long_values_together, NO_COLD_PAGES);
-    RUN_UNLESS_EMULATED(a_fetch_for_a_walk_ends_with_its_prefix, NO_COLD_PAGES);
+    RUN_UNLESS_EMULATED(a_load_reads_leaves_and_long_values_together, NO_COLD_PAGES);
+    RUN_UNLESS_EMULATED(a_load_for_a_walk_ends_with_its_prefix, NO_COLD_PAGES);
     RUN_UNLESS_EMULATED(a_fault_reads_around_only_on_request, NO_COLD_PAGES);
-    RUN(a_fetch_walks_over_keys_and_their_long_values);
+    RUN(a_load_walks_over_keys_and_their_long_values);
     RUN_UNLESS_EMULATED(a_walk_reads_ahead_in_its_direction, NO_COLD_PAGES);
-    RUN_UNLESS_EMULATED(a_write_transaction_fetches_between_its_writes, NO_COLD_PAGES);
-    RUN(a_fetch_survives_damaged_pages);
+    RUN_UNLESS_EMULATED(a_write_transaction_loads_between_its_writes, NO_COLD_PAGES);
+    RUN(a_load_survives_damaged_pages);
     RUN(a_wrong_page_number_leaves_the_search_to_lmdb);
     return test_summary();
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 enum { SECOND_NS = 1000000000 };
 
-void pl_deadline_cond_init(pthread_cond_t *cond)
+void pl_timed_wait_cond_init(pthread_cond_t *cond)
 {
     pthread_condattr_t attributes;
 
@@ -13,7 +13,7 @@ void pl_deadline_cond_init(pthread_cond_t *cond)
     pthread_condattr_destroy(&attributes);
 }
 
-struct timespec pl_deadline_in(uint64_t ns)
+struct timespec pl_timed_wait_end(uint64_t ns)
 {
     struct timespec at;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "base/deadline.h"
+#include "base/timed_wait.h"
 
 #include <errno.h>
 
@@ -24,7 +24,7 @@ static void a_deadline_is_so_long_from_now(void)
     static const uint64_t waits_ns[] = { 0, 1, 999999999, UINT64_C(86400000000001) };
 
     for (size_t i = 0; i < sizeof waits_ns / sizeof waits_ns[0]; i++) {
-        uint64_t before = now_ns(), at = ns_of(pl_deadline_in(waits_ns[i]));
+        uint64_t before = now_ns(), at = ns_of(pl_timed_wait_end(waits_ns[i]));
 
         CHECK(at >= before + waits_ns[i] && at <= now_ns() + waits_ns[i]);
     }
@@ -33,10 +33,10 @@ static void a_deadline_is_so_long_from_now(void)
 static void a_wait_lasts_until_its_deadline(void)
 {
     pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    struct timespec until = pl_deadline_in(20 * PL_MS_NS);
+    struct timespec until = pl_timed_wait_end(20 * PL_MS_NS);
     pthread_cond_t never;
 
-    pl_deadline_cond_init(&never);
+    pl_timed_wait_cond_init(&never);
     pthread_mutex_lock(&lock);
     while (pthread_cond_timedwait(&never, &lock, &until) != ETIMEDOUT)
         ;
