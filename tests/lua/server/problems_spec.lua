@@ -82,10 +82,10 @@ describe("PROBLEMS #direct", function()
   end)
 
   it("shows a likely mistake as a warning", function()
-    reload { ["typo.lua"] = "return { procedures = { typo = function() Total = 1 end } }" }
+    reload { ["typo.lua"] = "return { procedures = { typo = function() return 1, 2 end } }" }
     send "CALL typo"
     local rows, _, said = problems.ask(running)
-    assert.matches("Total", said)
+    assert.matches("only the first result", said)
     assert.are.same({ "warning", "a script has a likely mistake" }, { rows[1].kind, rows[1].summary })
   end)
 

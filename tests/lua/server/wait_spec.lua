@@ -322,14 +322,12 @@ describe("a server with waiting calls #direct", function()
     assert.matches("^ERR ServiceUnavailable the server is stopping.*nothing was done", client:reply())
   end)
 
-  it("warns of a time in 1970, and explains a light userdata", function()
+  it("refuses a time in 1970, and explains a light userdata", function()
     open "server"
     local client = connect()
     assert.are.equal('OK "old"', client:ask 'CALL sleep {"time":1700000000} WAIT 600000')
     assert.are.equal('OK "old"', client:ask 'CALL sleep {"time":0} WAIT 600000')
-    assert.not_matches("1970", front:read_log())
-    assert.are.equal('OK "old"', client:ask 'CALL sleep {"time":5} WAIT 600000')
-    eventually("it warns", function() return front:read_log():find "jobs.lua:%d+: db:wait takes a time.* 1970" end)
+    assert.matches("jobs.lua:%d+: db:wait takes a time.* 1970", client:ask 'CALL sleep {"time":5} WAIT 600000')
     assert.matches("got light userdata%): the value is null %(perilune.null%)$",
       client:ask 'CALL repeated {"text":null}')
   end)

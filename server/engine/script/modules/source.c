@@ -376,14 +376,3 @@ void pl_source_skip_arguments(struct pl_source_scan *scan)
             return;
     }
 }
-
-bool pl_source_has_assignment(struct pl_bytes text, const char *name, const char *value)
-{
-    if (text.len == 0 || memmem(text.data, text.len, value, strlen(value)) == NULL)
-        return false;
-    for (struct pl_source_scan s = pl_source_scan_begin(text); pl_source_scan_next(&s);)
-        if (pl_bytes_equal(s.before, pl_str(name)) && pl_bytes_equal(s.token, pl_str("=")) &&
-            pl_bytes_equal(s.after, pl_str(value)))
-            return true;
-    return false;
-}

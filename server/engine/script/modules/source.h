@@ -19,9 +19,6 @@ uint32_t pl_source_line_of_field(struct pl_bytes text, struct pl_bytes path);
 /** The line where the token `first` is followed by the token `second`; 0: nowhere. */
 uint32_t pl_source_line_of_tokens(struct pl_bytes text, struct pl_bytes first, struct pl_bytes second);
 
-/** True if the text has the three tokens `name = value`. */
-bool pl_source_has_assignment(struct pl_bytes text, const char *name, const char *value);
-
 /**
  * The line where more than `steps_max` field accesses follow each other in one expression (a.b[c].d...); 0:
  * nowhere. For an error at the end of such a chain, Lua's message walks back over all of it. That takes
