@@ -38,6 +38,11 @@ function mergeLists(path, { base, mine, theirs }, clashes) {
     return merged.filter((element) => element !== undefined);
   }
   const [first, second] = [changedRange(base, theirs), changedRange(base, mine)].sort((a, b) => a.start - b.start || a.end - b.end);
+  if (first.end === second.start && first.start === second.end) {
+    // What both have inserted at one place counts once, as any change that both have made.
+    const { end, elements } = changedRange(first.elements, second.elements);
+    return [...base.slice(0, first.start), ...first.elements.slice(0, end), ...elements, ...first.elements.slice(end), ...base.slice(first.start)];
+  }
   if (first.end <= second.start)
     return [...base.slice(0, first.start), ...first.elements, ...base.slice(first.end, second.start), ...second.elements, ...base.slice(second.end)];
   clashes.push(path);
@@ -68,4 +73,19 @@ export function merge(items) {
   /** @type {string[]} */
   const clashes = [];
   return { item: mergeMembers("", items, clashes), clashes };
+}
+
+/**
+ * My edits as values that can be written one by one. A map that both have changed is divided into its members.
+ * @param {{ base: Item, mine: Item, theirs: Item }} items
+ * @param {string[]} within the names of the maps around them
+ * @returns {(Versions & { path: string[] })[]}
+ */
+export function editsOf(items, within = []) {
+  return Object.keys({ ...items.base, ...items.mine }).flatMap((name) => {
+    const path = [...within, name], [base, mine, theirs] = [items.base, items.mine, items.theirs].map((item) => attribute(item, name));
+    if (isEqual(base, mine)) return [];
+    const isShared = !isEqual(base, theirs) && [base, mine, theirs].every((value) => value !== undefined && typeOf(value) === "M");
+    return isShared ? editsOf({ base: membersOf(base), mine: membersOf(mine), theirs: membersOf(theirs) }, path) : [{ path, base, mine, theirs }];
+  });
 }

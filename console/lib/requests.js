@@ -11,6 +11,7 @@ import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js
  * @property {string} name of an attribute
  * @property {string} test a key of TESTS
  * @property {Value[]} values
+ * @property {string[]} [within] the names of the maps around it
  * @property {boolean} [nested] whether the name is a path, such as `Lines[0].Price`
  * @property {boolean} [loose] whether the value also stands for the string that is written the same. Only for a test with `joins`
  */
@@ -21,8 +22,8 @@ import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js
  * @property {string} table
  * @property {string} [index]
  * @property {Item} [subject] the item of a PUT, or else the key
- * @property {[string, Value][]} [set]
- * @property {string[]} [remove]
+ * @property {[string[], Value][]} [set] each path is an attribute's name, followed by those of members
+ * @property {string[][]} [remove]
  * @property {Term[]} [where]
  * @property {Term[]} [filter]
  * @property {Term[]} [condition]
@@ -60,9 +61,13 @@ const SYNTAX = new RegExp("^(and|or|not|in|between|set|remove|add|delete|true|fa
 const LUA_KEYWORD = /^(and|break|do|else|elseif|end|false|for|function|goto|if|in|local|nil|not|or|repeat|return|then|true|until|while)$/;
 const LITERAL_CHARACTERS = 200;
 
-/** The condition that these attributes are as in `item`. @param {Item} item @param {string[]} names @returns {Term[]} */
-export const unchanged = (item, names) =>
-  names.map((name) => (Object.hasOwn(item, name) ? { name, test: "=", values: [item[name]] } : { name, test: "missing", values: [] }));
+/** The condition that a path has this value, or none. @param {string[]} path @param {Value} value @returns {Term[]} */
+export function unchanged(path, value) {
+  const term = (/** @type {string[]} */ names, /** @type {string} */ test, /** @type {Value[]} */ ...values) =>
+    ({ name: names[names.length - 1], within: names.slice(0, -1), test, values });
+  if (value !== undefined) return [term(path, "=", value)];
+  return [term(path, "missing"), ...(path.length > 1 ? [term(path.slice(0, -1), "exists")] : [])];
+}
 
 /** Whether an expression of the line protocol can have this name without a placeholder. @param {string} name */
 export const isPlainName = (name) => /^[A-Za-z]\w{0,23}$/.test(name) && !SYNTAX.test(name);
@@ -88,14 +93,15 @@ export function expressionsOf({ set = [], remove = [], where, filter, condition 
     values[placeholder] = given;
     return placeholder;
   };
+  const pathOf = (/** @type {string[]} */ names) => names.map(name).join(".");
   const all = (/** @type {Term[]} */ terms = []) => terms.map((term) => {
-    const path = term.nested ? term.name.replace(/(?<=^|\.)[^.[]+/g, name) : name(term.name);
+    const path = term.nested ? term.name.replace(/(?<=^|\.)[^.[]+/g, name) : pathOf([...(term.within ?? []), term.name]);
     const { write, joins } = /** @type {Test} */ (TESTS.get(term.test)), written = write(path, ...term.values.map(value));
     return term.loose && joins ? `(${written} ${joins} ${write(path, value(textOf(term.values[0])))})` : written;
   }).join(" AND ");
   const update = [
-    set.length > 0 && `SET ${set.map(([target, given]) => `${name(target)} = ${value(given)}`).join(", ")}`,
-    remove.length > 0 && `REMOVE ${remove.map(name).join(", ")}`,
+    set.length > 0 && `SET ${set.map(([target, given]) => `${pathOf(target)} = ${value(given)}`).join(", ")}`,
+    remove.length > 0 && `REMOVE ${remove.map(pathOf).join(", ")}`,
   ].filter(Boolean).join(" ");
   const written = { update, where: all(where), filter: all(filter), condition: all(condition) };
   return {

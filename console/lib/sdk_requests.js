@@ -2,7 +2,7 @@
 // Writes a request as a call of DynamoDB's API: for the AWS CLI, for boto3, or for the SDK for JavaScript.
 import { session } from "./api.js";
 import { expressionsOf, unchanged } from "./requests.js";
-import { mapValues, toTyped } from "./values.js";
+import { attribute, mapValues, toTyped } from "./values.js";
 
 /** @typedef {import("./requests.js").Request} Request */
 
@@ -20,7 +20,9 @@ const lowerWords = (name, separator) => name.replace(/\B[A-Z]/g, `${separator}$&
  * @returns {import("./requests.js").Term[] | undefined}
  */
 function comparisons({ expected, condition, set = [], remove = [] }) {
-  return expected ? unchanged(expected, [...new Set([...set.map(([name]) => name), ...remove, ...Object.keys(expected)])].slice(0, TERMS_MAX)) : condition;
+  if (!expected) return condition;
+  const names = new Set([...set.map(([[name]]) => name), ...remove.map(([name]) => name), ...Object.keys(expected)]);
+  return [...names].slice(0, TERMS_MAX).flatMap((name) => unchanged([name], attribute(expected, name)));
 }
 
 /** The members of the call's input. @param {Request} request @returns {[string, any][]} */

@@ -2,14 +2,14 @@
 // The dialog that shows, changes, creates and deletes an item.
 //
 // A save or a delete has the condition `@=`: the stored item is exactly the one that was shown. After a conflict, the user can
-// merge the edits into the stored item, or choose to compare only the edited attributes.
+// merge the edits into the stored item, or choose to compare only the edited values.
 import { ApiError, denial, isLost, line } from "../lib/api.js";
 import { keysOf } from "../lib/catalog.js";
 import { isEqual } from "../lib/difference.js";
 import { fill, h, toast } from "../lib/dom.js";
 import { FieldError, button, dialog, form, formDialog, guardEdits, segments, whenClosed } from "../lib/forms.js";
 import { columnsOf } from "../lib/grid.js";
-import { merge } from "../lib/merge.js";
+import { editsOf, merge } from "../lib/merge.js";
 import { asLine, unchanged } from "../lib/requests.js";
 import { attribute, pick, toJson } from "../lib/values.js";
 import { hasEdits, showChanges } from "./item_conflict.js";
@@ -46,8 +46,8 @@ export async function editItem(description, key, signal, onChange) {
   signal.throwIfAborted();
   if (key && !shown) throw new Error(`The item ${toJson(key)} does not exist any more.`);
   let hasChanged = false;
-  /** A write whose reply was lost, with the item that it stores unless it deletes. The next write may meet its change. @type {{ item?: Item } | undefined} */
-  let unanswered;
+  /** What the writes whose replies were lost would store. A deletion is undefined. @type {(Item | undefined)[]} */
+  let unanswered = [];
   /** @type {import("./item_fields.js").Fields} */
   let fields;
   const body = h("div"), notice = h("div", { class: "errors" }), buttons = h("div", { class: "actions editor-actions" }), title = h("span");
@@ -79,34 +79,53 @@ export async function editItem(description, key, signal, onChange) {
   /** @param {Item | undefined} stored @param {Item} item */
   function restart(stored, item) {
     shown = stored;
-    unanswered = undefined;
+    unanswered = [];
     fill(notice);
     draw(item);
     /** @type {HTMLElement | null} */ (body.querySelector("textarea:not([readonly], [hidden], :disabled)") ?? body.querySelector("textarea"))?.focus();
   }
 
-  /** The request that stores the edits, if there are any. @param {Item} item @returns {Request | undefined} */
-  function saving(item) {
-    if (!shown) return { verb: "PUT", table, subject: item, condition: [{ name: keys[0], test: "missing", values: [] }] };
-    const changed = differences(shown, item);
-    if (changed.some((name) => keys.includes(name))) throw new Error("The key of an item cannot change. Duplicate makes an item with another key.");
-    if (changed.length > CHANGES_MAX) return { verb: "PUT", table, subject: item, expected: shown };
-    return changed.length === 0 ? undefined : {
-      verb: "UPDATE", table, subject: pick(shown, keys), expected: shown,
-      set: changed.filter((name) => Object.hasOwn(item, name)).map((name) => [name, item[name]]), remove: changed.filter((name) => !Object.hasOwn(item, name)),
+  /**
+   * The request that stores the edits, if there are any.
+   * @param {Item} item
+   * @param {Item} [theirs] then only the edited values are compared, because an item with a busy counter is never again the one that was shown
+   * @returns {Request | undefined}
+   */
+  function saving(item, theirs) {
+    if (!shown) return { verb: "PUT", table, subject: item, condition: unchanged([keys[0]], undefined) };
+    const edits = editsOf({ base: shown, mine: item, theirs: theirs ?? shown });
+    if (edits.some(({ path }) => keys.includes(path[0]))) throw new Error("The key of an item cannot change. Duplicate makes an item with another key.");
+    if (edits.length > CHANGES_MAX && theirs) throw new Error(`This works for up to ${CHANGES_MAX} edited values.`);
+    if (edits.length > CHANGES_MAX) return { verb: "PUT", table, subject: item, expected: shown };
+    const compared = [{ path: [keys[0]], base: shown[keys[0]] }, ...edits];
+    return edits.length === 0 ? undefined : {
+      verb: "UPDATE", table, subject: pick(shown, keys),
+      set: edits.filter(({ mine }) => mine !== undefined).map(({ path, mine }) => [path, mine]),
+      remove: edits.filter(({ mine }) => mine === undefined).map(({ path }) => path),
+      ...(theirs ? { condition: compared.flatMap(({ path, base }) => unchanged(path, base)) } : { expected: shown }),
     };
   }
 
-  /** An item with a busy counter is never again the one that was shown. @param {Item} before */
-  async function saveOnlyEdits(before) {
-    const item = fields.read(), request = saving(item);
-    if (request?.verb !== "UPDATE") throw new Error(`This needs between 1 and ${CHANGES_MAX} edited attributes.`);
-    await write({ ...request, expected: undefined, condition: unchanged(before, [keys[0], ...differences(before, item)]) }, item);
+  /** If a save whose reply was lost has arrived, further edits begin at what it has stored. @param {Item} item that has the key */
+  async function findLostSave(item) {
+    const theirs = unanswered.length > 0 && await readStored(item);
+    const arrived = theirs && unanswered.find((mine) => mine && hasEdits({ base: shown ?? {}, mine, theirs }));
+    if (arrived) [shown, unanswered] = [arrived, []];
+    return Boolean(arrived);
+  }
+
+  /** @param {Item} [theirs] as for `saving` */
+  async function save(theirs) {
+    const item = fields.read(), success = shown ? "Saved the item" : "Created the item";
+    const hasArrived = await findLostSave(item), request = saving(item, theirs);
+    if (request) await write(request, item, success);
+    else if (hasArrived) finish(success);
+    else element.close();
   }
 
   /** The browser itself sends a request again if a connection breaks, so even a first save can meet its own write. @param {Item} base @param {Item | undefined} theirs */
   function causeOfConflict(base, theirs) {
-    if (unanswered) return "This item has changed since you opened it, perhaps by your own save, whose reply was lost. This attempt wrote nothing.";
+    if (unanswered.length > 0) return "This item has changed since you opened it, perhaps by your own save, whose reply was lost. This attempt wrote nothing.";
     if (theirs && hasEdits({ base, mine: draft() ?? base, theirs }))
       return "The stored item has your edits already. Either your save has arrived twice, or somebody else has made the same change.";
     return `Somebody else has ${theirs ? "changed" : "deleted"} this item since you opened it. Nothing was written.`;
@@ -114,8 +133,8 @@ export async function editItem(description, key, signal, onChange) {
 
   /** @param {Item} base @param {Item | undefined} theirs */
   function showConflict(base, theirs) {
-    const mine = draft() ?? base, edits = differences(base, mine), cause = causeOfConflict(base, theirs);
-    const areApart = theirs && edits.length > 0 && !differences(base, theirs).some((name) => edits.includes(name));
+    const mine = draft() ?? base, edits = theirs ? editsOf({ base, mine, theirs }) : [], cause = causeOfConflict(base, theirs);
+    const areApart = edits.length > 0 && edits.every((edit) => isEqual(edit.base, edit.theirs));
     hasChanged = true;
     if (!element.open) throw new Error(cause);
     fill(notice, h("div", { class: "notice warn", role: "alert" },
@@ -123,7 +142,7 @@ export async function editItem(description, key, signal, onChange) {
       theirs && showChanges({ base, mine, theirs }),
       h("div", { class: "actions" }, theirs
         ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(theirs, merge({ base, mine: fields.read(), theirs }).item))),
-          areApart && button("Write only the attributes that I edited", () => editor.attempt(() => saveOnlyEdits(base))),
+          areApart && button("Write only the attributes that I edited", () => editor.attempt(() => save(theirs))),
           button("Discard my edits", () => restart(theirs, theirs))]
         : button("Edit it as a new item", () => editor.attempt(() => restart(undefined, fields.read()))))));
     notice.querySelector("button")?.focus();
@@ -137,37 +156,37 @@ export async function editItem(description, key, signal, onChange) {
     return control ? new FieldError(control, message) : new ApiError(error.code, message);
   }
 
-  /** Whether a write only repeats one whose reply was lost, and which has succeeded. @param {Item | undefined} mine @param {Item | undefined} theirs */
-  function wasStoredBefore(mine, theirs) {
-    if (!unanswered || !isEqual(unanswered.item, mine)) return false;
-    return mine && theirs ? hasEdits({ base: shown ?? {}, mine, theirs }) : mine === theirs;
+  /** @param {string} success */
+  function finish(success) {
+    hasChanged = true;
+    toast(success);
+    element.close();
   }
 
-  /** Closes the dialog if the write succeeds. @param {Request} request @param {Item | undefined} mine the item that it stores, unless it deletes */
-  async function write(request, mine) {
+  /** Closes the dialog if the write succeeds. @param {Request} request @param {Item | undefined} mine the item that it stores, unless it deletes @param {string} success */
+  async function write(request, mine, success) {
     try {
       await line(`${asLine(request)} ELSE ALL_OLD`);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      if (isLost(error)) [hasChanged, unanswered] = [true, { item: mine }];
-      const wasDone = isConflict(error) && wasStoredBefore(mine, error.rows[0]);
-      if (!wasDone && isConflict(error) && shown) return showConflict(shown, error.rows[0]);
-      if (!wasDone) throw explained(error);
+      if (isLost(error)) [hasChanged, unanswered] = [true, [...unanswered, mine]];
+      if (!isConflict(error) || !shown) throw explained(error);
+      const wasDeletedBefore = !mine && !error.rows[0] && unanswered.includes(undefined);
+      if (!wasDeletedBefore) return showConflict(shown, error.rows[0]);
     }
-    hasChanged = true;
-    toast(!mine ? "Deleted the item" : shown ? "Saved the item" : "Created the item");
-    element.close();
+    finish(success);
   }
 
   async function remove() {
-    const before = /** @type {Item} */ (shown), subject = pick(before, keys);
-    /** @type {Request} */
-    const request = { verb: "DEL", table, subject, expected: before };
+    const subject = pick(/** @type {Item} */ (shown), keys);
+    const deleting = () => /** @type {Request} */ ({ verb: "DEL", table, subject, expected: shown });
     const content = [
       h("p", {}, "The item ", h("code", {}, toJson(subject)), " will be deleted."),
-      h("div", {}, button("Copy as…", () => showRequest(request))),
+      h("div", {}, button("Copy as…", () => showRequest(deleting()))),
     ];
-    if (await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} })) await write(request, undefined);
+    if (!(await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} }))) return;
+    await findLostSave(subject);
+    await write(deleting(), undefined, "Deleted the item");
   }
 
   /** The edited item, unless it has a mistake. */
@@ -179,11 +198,7 @@ export async function editItem(description, key, signal, onChange) {
     }
   }
 
-  const editor = form([notice, body], buttons, async () => {
-    const item = denied ? undefined : fields.read(), request = item && saving(item);
-    if (request) await write(request, item);
-    else element.close();
-  });
+  const editor = form([notice, body], buttons, () => (denied ? element.close() : save()));
   const element = dialog(title, h("div", { class: "editor-mode" }, mode.element), editor);
   element.classList.add("wide");
   element.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && editor.requestSubmit());

@@ -16,6 +16,8 @@ const MERGES = [
   ["a set that loses all members", set(1, 2), set(1), set(2), undefined],
   ["elements of a list", [{ n: 1 }, 2, 3], [{ n: 1, m: 1 }, 5, 3], [{ n: 7 }, 2, 9], [{ n: 7, m: 1 }, 5, 9]],
   ["two appends", [1], [1, 2], [1, 3], [1, 3, 2]],
+  ["appends that begin alike", [1], [1, 2, 3], [1, 2, 4], [1, 2, 4, 3]],
+  ["an insertion that is part of theirs", [1], [2, 1], [3, 2, 1], [3, 2, 1]],
   ["an insertion before an edit", [1, 2], [1, 5], [0, 1, 2], [0, 1, 5]],
   ["the same change", { a: 1 }, { a: 2 }, { a: 2 }, { a: 2 }],
   ["one value", { a: 1, b: 1 }, { a: 2, b: 1 }, { a: 3, b: 3 }, { a: 2, b: 3 }, ["V.a"]],
@@ -144,18 +146,67 @@ suite("acting once", () => {
     await eventually(() => rowOf("born"), undefined);
   });
 
-  it("does not blame somebody else when the edits go on after a lost reply, and shows the write after Cancel", async () => {
-    const page = await openItem({ Id: "doubt", V: "a" });
-    await loseReply(page, /^UPDATE /);
-    await valueOf("V").fill("b");
+  async function saveUnanswered(text) {
+    await valueOf("V").fill(text);
+    await loseReply(at.page, /^UPDATE /);
+    const failed = at.page.waitForEvent("requestfailed", (request) => request.postData()?.startsWith("UPDATE "));
+    await press(at.page, "Save");
+    await failed;
+    await at.page.getByRole("dialog").getByText("may or may not have happened").waitFor();
+  }
+
+  for (const [what, lost, last] of [["a further append", ["[1,2]"], [1, 2, 3]], ["an edit that is taken back", ["[1,2]"], [1]], ["a third edit", ["[1,2]", "[1,3]"], [4]]])
+    it(`stores ${what} after a lost reply as the form shows it`, async () => {
+      const page = await openItem({ Id: "again", V: [1] });
+      for (const text of lost) await saveUnanswered(text);
+      await valueOf("V").fill(JSON.stringify(last));
+      await press(page, "Save");
+      await closed(page);
+      assert.deepEqual((await stored("again")).V, last);
+    });
+
+  it("tells its own append from another's after a lost reply", async () => {
+    const page = await openItem({ Id: "both", V: [1] });
+    await saveUnanswered("[1,2]");
+    await update("both", "SET V = list_append(V, [9])");
+    await valueOf("V").fill("[1,2,3]");
     await press(page, "Save");
-    await page.getByRole("dialog").getByText("may or may not have happened").waitFor();
-    await valueOf("V").fill("c");
+    await eventually(changes, [["V[2]", "absent", "9", "3"]]);
+    await press(page, "Keep my edits on top of theirs");
+    await press(page, "Save");
+    await closed(page);
+    assert.deepEqual((await stored("both")).V, [1, 2, 9, 3]);
+  });
+
+  it("does not blame somebody else for a change that may be its own, and shows it after Cancel", async () => {
+    const page = await openItem({ Id: "doubt", V: "a" });
+    await saveUnanswered("b");
+    await update("doubt", 'SET V = "z"');
     await press(page, "Save");
     await page.getByText("perhaps by your own save").waitFor();
     await press(page, "Cancel");
     await closed(page);
-    await eventually(() => rowOf("doubt"), ["doubt", "b"]);
+    await eventually(() => rowOf("doubt"), ["doubt", "z"]);
+  });
+
+  it("writes the members of a map beside a busy counter, unless somebody has changed them", async () => {
+    const page = await openItem({ Id: "busy", V: { hits: 0, "a.b": 1, old: 1 } }), onlyMine = "Write only the attributes that I edited";
+    await valueOf("V").fill('{"hits": 0, "a.b": 2, "set": 3}');
+    await update("busy", "SET V.hits = 1");
+    await press(page, "Save");
+    await eventually(changes, [["V.hits", "0", "1", "unchanged"]]);
+    await update("busy", "SET V.old = 5");
+    await press(page, onlyMine);
+    await page.getByText("You have also changed V.old.").waitFor();
+    assert.equal(await page.getByText(onlyMine).count(), 0);
+    await press(page, "Keep my edits on top of theirs");
+    await update("busy", "SET V.hits = 2");
+    await press(page, "Save");
+    await eventually(changes, [["V.hits", "1", "2", "unchanged"]]);
+    await update("busy", "SET V.hits = 3");
+    await press(page, onlyMine);
+    await closed(page);
+    assert.deepEqual((await stored("busy")).V, { hits: 3, "a.b": 2, set: 3 });
   });
 
   it("goes from a new attribute's name to its value with Enter, and refuses a repeated key", async () => {
