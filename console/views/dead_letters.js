@@ -4,7 +4,7 @@ import { denial, line } from "../lib/api.js";
 import { checkedName } from "../lib/catalog.js";
 import { announce, card, h, heading } from "../lib/dom.js";
 import { plural, time } from "../lib/format.js";
-import { button, confirmByName } from "../lib/forms.js";
+import { button, confirmByName, formDialog } from "../lib/forms.js";
 import { showRecord } from "../lib/record.js";
 import { address } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
@@ -19,20 +19,28 @@ export function showDeadLetters(table, trigger, { query, signal }) {
   const refresh = () => load(page, signal, readPage, { keep: true });
   let isReplaying = false;
 
-  /** @param {string} tone @param {...string} texts */
-  const report = (tone, ...texts) => announce(outcome, h("div", { class: `notice ${tone}` }, texts.map((text) => h("p", {}, text))));
+  /** @param {string} tone @param {...import("../lib/dom.js").Child} parts */
+  const report = (tone, ...parts) => announce(outcome, h("div", { class: `notice ${tone}` }, parts.filter(Boolean).map((part) => h("p", {}, part))));
+
+  /** @param {string} id or ALL @param {number} overtaken */
+  async function force(id, overtaken) {
+    const content = h("p", {}, `This replays ${plural(overtaken, "overtaken dead letter")}, which can put old data over newer data. `,
+      "Do this only if the order does not matter, as for a total.");
+    if (await formDialog({ title: "Replay out of order?", action: "Replay", kind: "danger", content, submit() {} })) await replay(id, " FORCE");
+  }
 
   /** @param {string} id or ALL */
-  async function replay(id) {
+  async function replay(id, option = "") {
     if (isReplaying) return;
     isReplaying = true;
     report("", "Replaying…");
     try {
-      const { replayed, failed, error, skipped, overtaken, warning } = (await line(`${request} REPLAY ${id}`)).result;
-      const notes = warning ? [`${skipped ?? overtaken} ${warning}.`] : [];
-      if (failed > 0) report("warn", `${plural(replayed, "dead letter")} replayed, and ${failed} failed again.`, error, ...notes);
-      else if (warning) report("warn", `${plural(replayed, "dead letter")} replayed.`, ...notes);
-      else report("good", `${plural(replayed, "dead letter")} replayed.`);
+      const { replayed, failed, error, skipped = 0, overtaken = 0 } = (await line(`${request} REPLAY ${id}${option}`)).result;
+      report(failed + skipped + overtaken > 0 ? "warn" : "good",
+        `${plural(replayed, "dead letter")} replayed${failed > 0 ? `, and ${failed} failed again` : ""}.`, error,
+        skipped > 0 && `Skipped ${plural(skipped, "partly applied dead letter")}, because a replay would repeat additions. Replay or purge each by itself.`,
+        overtaken > 0 && `Kept ${plural(overtaken, "overtaken dead letter")}, because the trigger has handled a later record of the same item.`,
+        overtaken > 0 && button("Replay out of order…", () => force(id, overtaken)));
     } catch (error) {
       announce(outcome, problem(error));
     }

@@ -16,15 +16,16 @@ import { showStream } from "./stream.js";
 /** @typedef {Record<string, any>} State what this view shows of STATS and DESCRIBE */
 
 const POLL_MS = 2000;
+const OMITTED = 'Its module omits it. Put it back, or set it to "drop" to discard its records.';
 
 /** @param {...string} titles */
 const numbers = (...titles) => titles.map((title) => ({ title, number: true }));
 
 /** @param {string} table @param {State} state */
 function triggerCard(table, { triggers = {}, declared = {} }) {
-  const rows = Object.entries(triggers).map(([name, { paused, waiting, lag_records, lag_ms, records, failures, dead_letters }]) => [
+  const rows = Object.entries(triggers).map(([name, { paused, omitted, waiting, lag_records, lag_ms, records, failures, dead_letters }]) => [
     name,
-    paused ? badge("paused", "warn") : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
+    paused ? [badge("paused", "warn"), omitted && h("p", { class: "hint" }, OMITTED)] : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
     lag_records === undefined ? "unknown" : lag_records > 0 ? `${plural(lag_records, "record")}, ${duration(lag_ms)}` : "none",
     h("a", { href: address(["live", table, name]), "aria-label": `${plural(dead_letters, "dead letter")} of ${name}: ${count(dead_letters)} to read` },
       dead_letters > 0 ? badge(`${count(dead_letters)} to read`, "bad") : "0"),

@@ -154,6 +154,32 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.equal((await resultOf(at.server, "STATS Orders")).triggers.mail.dead_letters, 0);
   });
 
+  it("replays an overtaken dead letter only on request, and says why an omitted trigger is paused", async () => {
+    await send('DEL MineLua {"p":"fixed"}');
+    await send('PUT Orders {"Id":"late","Fails":"no address"}');
+    await send('PUT Orders {"Id":"late"}');
+    await until(async () => {
+      const { dead_letters, lag_records } = (await resultOf(at.server, "STATS Orders")).triggers.mail;
+      return dead_letters === 1 && lag_records === 0;
+    });
+    await send('PUT MineLua {"p":"fixed"}');
+    const page = await at.show("#/live/Orders");
+    at.write("orders.lua", ORDERS.replace(/triggers = .*end \} \},\n(?= {2}jobs)/s, ""));
+    await send("RELOAD");
+    await eventually(async () => (await rowOf(page, "Triggers", "mail"))[1] ?? "", /^pausedIts module omits it/);
+    at.write("orders.lua", ORDERS);
+    await send("RELOAD");
+    await eventually(async () => (await rowOf(page, "Triggers", "mail"))[1], "active");
+
+    await page.getByRole("link", { name: "1 dead letter of mail" }).click();
+    await press(page, "Replay all");
+    await page.getByText("Kept 1 overtaken dead letter,").waitFor();
+    await press(page, "Replay out of order…");
+    await press(page.getByRole("dialog"), "Replay");
+    await page.getByText("1 dead letter replayed.").waitFor();
+    await page.getByText("There are no dead letters").waitFor();
+  });
+
   it("shows a migration until it has finished, and runs jobs", async () => {
     await send(`PUT Prices {"Id":1,"Fails":${QUOTED}}`);
     const page = await at.show("#/live/Prices");

@@ -73,6 +73,7 @@ int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, stru
             source =
                 pl_trigger_source_of(table, &table->triggers[i], pl_triggers_options(triggers)->settings);
         pl_json_add_if_true(at, "paused", source.trigger.paused);
+        pl_json_add_if_true(at, "omitted", source.trigger.is_omitted);
         pl_json_add_number(at, "dead_letters",
                            pl_counters_sum(counters, source.trigger.id, span.first, span.last).items);
         if (triggers != NULL)
