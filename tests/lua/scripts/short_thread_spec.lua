@@ -94,7 +94,7 @@ describe("the short thread #threads #direct", function()
     ["a transaction's reads"] = { "read", 60,
       'for _ = 1, 3 do db:transact { { get = "Lines", key = { id = "a", n = 1 } } } end' },
     ["a refused write"] = { "write", 40,
-      'db:delete("Lines", { id = "a", n = 1 }, { condition = "attribute_not_exists(v)" })' },
+      'db:delete("Lines", { id = "a", n = 1 }, { condition = "attribute_not_exists(v)", on_failure = "RETURN" })' },
   } do
     local access, units, body = table.unpack(case)
     it("charges " .. what .. " once if the run is abandoned", function()
