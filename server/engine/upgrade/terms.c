@@ -42,12 +42,6 @@ static void log_renewal(const struct pl_logger *logger, const struct pl_table *t
 {
     pl_log(logger, PL_LOG_INFO, "indexes are rebuilt after an upgrade",
            "table %.*s: its module may use perilune.terms, whose results have changed", NAME(table->name));
-    for (const struct pl_index *index = table->indexes; index < table->indexes + table->index_count; index++)
-        if (index->is_unique && index->projection == PL_PROJECT_FUNCTION)
-            pl_log(logger, PL_LOG_WARN, "the rule of a unique index pauses",
-                   "table %.*s, index %.*s: until it is active, a write is compared only with the items that "
-                   "its backfill has reached",
-                   NAME(table->name), NAME(index->name));
 }
 
 int pl_upgrade_renew_terms(struct pl_script *script, const struct pl_logger *logger, uint32_t first_new_id,
