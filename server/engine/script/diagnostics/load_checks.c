@@ -382,32 +382,53 @@ static bool may_read_change(struct uses u, struct pl_bytes field)
 #define LOST_CHANGES "the changes to the copy %.*s are not stored: return the copy"
 
 /* A hook that returns true stores `new`, and not the copy that it has changed. One that reads its changes may only test them. */
-static void check_copies(struct checks *c)
+static void check_copies(struct checks *c, struct uses item)
 {
+    const struct pl_lua_file *file = item.file;
     struct uses copy;
     struct pl_bytes field;
     struct pl_reason text;
 
-    for (struct pl_source_scan s = pl_source_scan_begin(c->file->text); pl_source_scan_next(&s);) {
+    for (struct pl_source_scan s = item.scan; pl_source_scan_next(&s) && s.depth >= item.depth;) {
         bool is_local = pl_source_is_among(s.before, " local ");
 
         copy = (struct uses){ .scan = s, .variable = s.token, .depth = is_local ? s.depth : 1 };
-        if (s.depth == 0 || !(is_local || pl_source_is_among(s.token, " new ")) ||
+        if (s.depth == 0 || !(is_local || pl_bytes_equal(s.token, item.variable)) ||
             pl_source_is_among(s.before, " . { , ") ||
-            !pl_source_take(&copy.scan,
-                            PL_TOKENS(" = ", " perilune ", " . ", " copy ", " ( ", " new ", " ) ")))
+            !pl_source_take(&copy.scan, PL_TOKENS(" = ", " perilune ", " . ", " copy ", " ( ", "", " ) ")) ||
+            !pl_bytes_equal(copy.scan.before, item.variable))
             continue;
-        pl_sandbox_charge(c->L, c->file->text.len - s.at);
+        pl_sandbox_charge(c->L, file->text.len - s.at);
         field = find_changed_field(copy);
         if (field.len > 0 && !may_read_change(copy, field)) {
-            report_token(c, c->file, s.token, LOST_CHANGES, NAME(s.token));
+            report_token(c, file, s.token, LOST_CHANGES, NAME(s.token));
         } else if (field.len > 0) {
-            pl_reason_set(&text, 0, "%s:%u: " LOST_CHANGES, c->file->name,
-                          (unsigned)pl_source_line_at(c->file->text, (size_t)(s.token.data - s.text.data)),
+            pl_reason_set(&text, 0, "%s:%u: " LOST_CHANGES, file->name,
+                          (unsigned)pl_source_line_at(file->text, (size_t)(s.token.data - s.text.data)),
                           NAME(s.token));
             pl_diagnostics_log(pl_diagnostics_find_log(c->L), text.text);
         }
     }
+}
+
+/* Any function of the module's file may be a part of the hook. */
+static void check_copies_of_new(struct checks *c)
+{
+    check_copies(c, (struct uses){ c->file, pl_source_scan_begin(c->file->text), pl_str("new"), 0 });
+}
+
+/* The hook itself may have another name for `new`, or be in a required file. */
+static void check_copies_in_hook(struct checks *c)
+{
+    struct uses item;
+
+    lua_pushvalue(c->L, c->definition);
+    descend(c->L, pl_str("before_write"));
+    if (!take_function(c, &item) || !pl_source_take(&item.scan, PL_TOKENS(" , ", "")))
+        return;
+    item.variable = item.scan.token;
+    if (strcmp(item.file->name, c->file->name) != 0 || !pl_source_is_among(item.variable, " new "))
+        check_copies(c, item);
 }
 
 /* Advance over a name such as `rules.check`. */
@@ -579,12 +600,14 @@ void pl_load_checks_run(lua_State *L, const struct pl_lua_file *file, const stru
     check_repeated_fields(&c);
     check_loops(&c);
     if (table != NULL && table->has_before_write)
-        check_copies(&c);
+        check_copies_of_new(&c);
     c.hash = file->code_hash; /* the definition may come from required files */
     check_arguments(&c, &module->routines);
     if (table == NULL)
         return;
-    if (!table->has_before_write)
+    if (table->has_before_write)
+        check_copies_in_hook(&c);
+    else
         check_missing_hook(&c);
     check_ttl(&c);
     check_indexes(&c);
