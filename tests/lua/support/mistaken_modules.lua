@@ -44,6 +44,8 @@ mistaken.ROWS = {
   { mistaken.trigger "filter = function(e) return e.event == 'INSERT' end, run = print", "2: a record's event is" },
   { mistaken.trigger "run = function(all) for _, e in ipairs(all) do print(e.event ~= 'delete') end end",
     "2: a record's event is never 'delete'" },
+  { mistaken.trigger "run = function(all) for i = 1, #all do local e = all[i] print(e.event == 'REMOVE') end end",
+    "2: a record's event is never 'REMOVE'" },
   { mistaken.trigger "run = function(all) print(all[1].event == 'new') end", "2: a record's event is never 'new'" },
   { mistaken.procedure "{ n = { type = 'N', integer = true, min = 1 } }", "2: procedures.p" },
   { mistaken.procedure "{ l = { type = 'L', of = { type = 'N', integer = true, max = 1 } } }", "2: procedures.p" },

@@ -286,6 +286,18 @@ static void check_record(struct checks *c, struct uses record)
         check_event(c, record.file, record.scan);
 }
 
+/* The scan stands at a name. True if a loop or `local name = records[i]` gives it an element of `records`, which is a token. */
+static bool take_binding(struct pl_source_scan *s, struct pl_bytes records)
+{
+    if (pl_source_is_among(s->before, " , "))
+        return pl_source_take(s, PL_TOKENS(" in ", " ipairs pairs ", " ( ", "")) &&
+               s->token.data == records.data && pl_source_take(s, PL_TOKENS(" ) ", " do "));
+    return pl_source_is_among(s->before, " local ") && pl_source_take(s, PL_TOKENS(" = ", "")) &&
+           s->token.data == records.data && pl_source_take(s, PL_TOKENS(" [ ")) && pl_source_scan_next(s) &&
+           pl_source_take(s, PL_TOKENS(" ] ")) && s->after.len > 0 && pl_source_is_word(s->after) &&
+           !pl_source_is_among(s->after, " and or ");
+}
+
 static void check_records(struct checks *c, struct uses records)
 {
     struct pl_source_scan loop = records.scan;
@@ -300,8 +312,7 @@ static void check_records(struct checks *c, struct uses records)
         for (; loop.token.data < records.scan.token.data; pl_source_scan_next(&loop)) {
             s = loop;
             record.variable = loop.token;
-            if (!pl_source_take(&s, PL_TOKENS(" in ", " ipairs pairs ", " ( ", "", " ) ", " do ")) ||
-                !pl_source_is_among(loop.before, " , ") || s.token.data < records.scan.token.data)
+            if (!take_binding(&s, records.scan.token))
                 continue;
             record.scan = s;
             record.depth = s.depth;
