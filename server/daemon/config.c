@@ -411,8 +411,6 @@ static int read_text(struct pl_config *config, FILE *file, struct pl_reason *why
     else {
         len = got < 0 ? 0 : (size_t)got;
         rc = pl_text_clean(text, &len, &said);
-        if (rc == 0 && len > 0 && text[len - 1] == '\0')
-            rc = pl_reason_set(&said, PL_ECONFIG, "the file has a zero byte: please save it as text");
         rc = rc != 0 ? pl_reason_set(why, rc, "%s: %s", config->file, said.text)
                      : read_lines(config, text, len, why);
     }
