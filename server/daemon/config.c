@@ -437,6 +437,9 @@ static int read_file(struct pl_config *config, struct pl_reason *why)
 
     if (!asked_for && config->local.imitates_local)
         return 0;
+    if (asked_for && config->file[0] == '\0')
+        return pl_reason_set(why, PL_ECONFIG,
+                             "--config or PERILUNE_CONFIG is empty: name a file, or leave it out");
     file = fopen(asked_for ? config->file : default_file(config->is_cache), "re");
     if (file == NULL)
         return !asked_for && errno == ENOENT

@@ -111,6 +111,8 @@ static void the_environment_may_name_the_file(void)
     CHECK(read_config(NOTHING, LIST(variable)) == 0);
     CHECK(config.engine.sync.mode == PL_SYNC_INTERVAL && config.engine.sync.interval_ms == 250);
     CHECK(config.engine.item_collection_bytes == UINT64_C(10) << 30);
+    CHECK(read_config(NOTHING, LIST("PERILUNE_CONFIG=")) == PL_ECONFIG);
+    CHECK(strstr(why.text, "PERILUNE_CONFIG is empty") != NULL);
     unlink(path);
 }
 
