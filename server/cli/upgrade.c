@@ -43,7 +43,6 @@ static int read_arguments(struct pl_database_options *options, int count, char *
     return 0;
 }
 
-/* The request is forwarded, so the node that does not know it may be another one. */
 static int upgrade(struct pl_database *db, struct pl_reason *why)
 {
     struct pl_reply_line reply = { 0 };

@@ -403,6 +403,9 @@ static bool run(struct pl_request *request)
     if (request->op.name == PL_OP_SEARCH && request->loop->role != NULL &&
         write_as_call(request, "CALL /SEARCH") != 0)
         return pl_request_end(request, PL_ENOMEM);
+    if (request->op.name == PL_OP_UPGRADE && request->loop->role != NULL &&
+        write_as_call(request, "CALL /UPGRADE") != 0)
+        return pl_request_end(request, PL_ENOMEM);
     if (pl_call_wait_ms(&request->op) > 0 && !request->is_from_node) {
         if (!request->is_attempt)
             return pl_waiting_call_run(request);
@@ -553,7 +556,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
         forward->keys = pl_request_keys(request->loop, &request->op);
     forward->may_wait = request->is_attempt;
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
-    if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH) || request->is_attempt)
+    if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH) ||
+        is_verb(request, PL_VERB_UPGRADE) || request->is_attempt)
         forward->request.head = pl_buf_view(&request->text);
     if (is_verb(request, PL_VERB_RELOAD))
         forward->request.body = pl_buf_view(&request->answer);
@@ -562,10 +566,27 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);
 }
 
+/* A leader of an older release answers that it has no such procedure. */
+static int explain_refused_upgrade(struct pl_request *request)
+{
+    static const char refusal[] = "procedure named /UPGRADE";
+    struct pl_bytes reply = pl_buf_view(&request->reply);
+    struct pl_reason why;
+
+    if (memmem(reply.data, reply.len, refusal, strlen(refusal)) == NULL)
+        return 0;
+    pl_reason_set(&why, PL_EINVALID, "the leader runs an older release: upgrade all nodes first");
+    pl_buf_clear(&request->reply);
+    pl_line_write_error(&request->reply, request->line.tag, PL_EINVALID, &why);
+    return pl_buf_status(&request->reply);
+}
+
 int pl_request_complete_forward(struct pl_request *request)
 {
     struct pl_buf encoded = request->reply;
 
+    if (is_verb(request, PL_VERB_UPGRADE) && !request->is_rpc)
+        return explain_refused_upgrade(request);
     if (is_verb(request, PL_VERB_TABLES) && request->authenticated != NULL) {
         pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->key);
         return pl_buf_status(&request->reply);

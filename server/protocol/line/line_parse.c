@@ -75,8 +75,21 @@ static int unknown_verb(struct pl_bytes word, struct pl_reason *why)
     return pl_reason_set(why, PL_EUNKNOWN, "there is no verb %s: HELP lists them all", name);
 }
 
-/* Nodes forward a SEARCH as `CALL /SEARCH`: see daemon/line/request.c. */
-#define FORWARDED_SEARCH " /SEARCH"
+/* Nodes forward these verbs as `CALL /SEARCH` and `CALL /UPGRADE`: see daemon/line/request.c. */
+static const struct pl_verb *take_forwarded_verb(const char **at, const char *end)
+{
+    const struct pl_verb *verb;
+    struct pl_bytes word;
+
+    if (!pl_bytes_has_prefix(pl_bytes(*at, (size_t)(end - *at)), pl_str(" /")))
+        return &pl_verbs[PL_VERB_CALL];
+    word = pl_line_word_at(*at + 2, end);
+    verb = pl_verb_find(word);
+    if (verb != &pl_verbs[PL_VERB_SEARCH] && verb != &pl_verbs[PL_VERB_UPGRADE])
+        return &pl_verbs[PL_VERB_CALL];
+    *at = word.data + word.len;
+    return verb;
+}
 
 int pl_line_read(struct pl_bytes text, struct pl_line *out, struct pl_reason *why)
 {
@@ -98,11 +111,8 @@ int pl_line_read(struct pl_bytes text, struct pl_line *out, struct pl_reason *wh
     if (out->verb == NULL)
         return unknown_verb(word, why);
     at += word.len;
-    if (out->verb == &pl_verbs[PL_VERB_CALL] &&
-        pl_bytes_has_prefix(pl_bytes(at, (size_t)(end - at)), pl_str(FORWARDED_SEARCH))) {
-        out->verb = &pl_verbs[PL_VERB_SEARCH];
-        at += strlen(FORWARDED_SEARCH);
-    }
+    if (out->verb == &pl_verbs[PL_VERB_CALL])
+        out->verb = take_forwarded_verb(&at, end);
     out->rest = pl_bytes(at, (size_t)(end - at));
     return 0;
 }

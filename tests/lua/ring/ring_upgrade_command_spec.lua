@@ -112,7 +112,11 @@ for what, count in pairs { ["a cluster"] = 3, ["a ring"] = 6 } do
         says(said, "runs an older release")
       end
 
+      -- An old leader that closed the link would leave the writes of other clients without an outcome.
       restart("n1", PREVIOUS)
+      cluster.lead "n1"
+      says(upgrade_at "n2", "the leader runs an older release")
+      assert.is_nil(server.execute(("cat %s/n1.log"):format(folder)):match "[^\n]*no request for the leader")
       restart "n1"
       cluster.stop(last)
       cluster.wait_until("the command names the missing node", function()
