@@ -270,6 +270,16 @@ static void check_numbers(const struct pl_column *column, bool is_key, struct pl
                          is_key ? "N', or use a table in which this key is a string" : "S' or :N");
 }
 
+/* Expiry ignores all but numbers, so the items of a file that has dates there would stay for ever. */
+static void check_ttl(const struct pl_column *column, struct pl_buf *problems)
+{
+    if (column->type != PL_COLUMN_S || count_of(column, PRESENT & ~NUMBERS) == 0)
+        return;
+    show_problem(problems, column, PRESENT & ~NUMBERS, 0, "it is the ttl, and text never expires. ");
+    pl_buf_append_format(problems, "Write seconds since 1970, or add --type '%.*s:S' to keep the text",
+                         (int)column->name.len, column->name.data);
+}
+
 bool pl_column_needs_all_rows(const struct pl_column *column, const struct pl_table *table)
 {
     if (column->declared != PL_COLUMN_UNKNOWN || pl_format_is_defined_name(table, column->name))
@@ -426,6 +436,9 @@ int pl_columns_resolve(struct pl_column *columns, size_t count, const struct pl_
             column->type = infer_type(column, &problems);
         if (column->type == PL_COLUMN_N && column->declared == PL_COLUMN_UNKNOWN)
             check_numbers(column, of_key != PL_COLUMN_UNKNOWN, &problems);
+        if (column->declared == PL_COLUMN_UNKNOWN && of_key == PL_COLUMN_UNKNOWN && column->name.len > 0 &&
+            pl_bytes_equal(column->name, table->ttl_attribute))
+            check_ttl(column, &problems);
         column->dates = infer_dates(column, of_key != PL_COLUMN_UNKNOWN, options->dates, &problems);
         if (column->decimal == PL_DECIMAL_UNKNOWN)
             column->decimal = options->decimal;

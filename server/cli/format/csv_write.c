@@ -224,10 +224,11 @@ static void choose_padding(const struct writer *writer, struct attribute *attrib
     cells[PL_CELL_MAYBE_POINT].count = 0;
 }
 
-/* Would an import find the type by itself, into any table with this key? */
+/* Would an import find the type by itself, into any table with this key and ttl? */
 static bool is_inferred(const struct writer *writer, struct attribute *attribute)
 {
-    const struct pl_table without_indexes = { .keys = writer->job->table->keys };
+    const struct pl_table without_indexes = { .keys = writer->job->table->keys,
+                                              .ttl_attribute = writer->job->table->ttl_attribute };
     struct pl_column *column = &attribute->column;
 
     return !attribute->has_empty_value && !column->is_escaped &&

@@ -312,4 +312,19 @@ describe("perilune import", function()
       assert.are.equal(items, at:items "Birds")
     end
   end)
+
+  it("stores text as a ttl only on request, because it never expires #uncached", function()
+    at:ask 'DROP Birds\nCREATE Birds {"partition_key":"Id:S","ttl":"Until"}'
+    for _, text in ipairs { "31/01/2090", "soon", "2090-01-31" } do
+      write("Id,until\na," .. text)
+      at:fails(IMPORT, "it is the ttl, and text never expires")
+      assert.are.equal("", at:items "Birds")
+    end
+    at:run(IMPORT .. "--type Until:S")
+    at:run "perilune export $AT Birds out.csv && perilune import $AT Birds out.csv"
+    assert.are.equal('{"Id":"a","Until":"2090-01-31"}', at:items "Birds")
+    write "Id,Until\na,\n"
+    at:run(IMPORT)
+    assert.are.equal('{"Id":"a"}', at:items "Birds")
+  end)
 end)
