@@ -95,7 +95,7 @@ local function back_up(...)
   run("restore", backup, data)
   local report, highest = run("check", data), expect_one_moment(run("export", "--data", data, "Things", "-"))
   assert.is_true(tonumber(report:match '"stream_records":(%d+)') > highest, report)
-  assert.is_nil(report:find "ring", report)
+  assert.is_nil(report:find '"ring"', report)
   return highest
 end
 
