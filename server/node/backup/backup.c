@@ -14,7 +14,7 @@ struct pl_node_backup {
     struct pl_host *host; /* held, so that its files stay under the snapshot; NULL: the node has no replica */
     struct pl_attachment *attachment;
     struct pl_attachment_job job;
-    bool allows_follower;
+    bool is_whole, allows_follower;
     struct pl_buf table, block;
     struct pl_backup *source;
     struct pl_offline_backup *offline; /* in place of `source` */
@@ -23,6 +23,23 @@ struct pl_node_backup {
     pl_node_backup_fn done;
     void *state;
 };
+
+/* ---- places ----------------------------------------------------------------------------------------- */
+
+/* One word counts all snapshots, and in its upper half those of the whole database. */
+enum { SNAPSHOTS_MAX = 8, WHOLE = 1 << 16 };
+
+bool pl_node_backup_enter(atomic_uint *count, bool is_whole)
+{
+    unsigned before = atomic_fetch_add(count, is_whole ? WHOLE + 1 : 1);
+
+    return before % WHOLE < SNAPSHOTS_MAX || (is_whole && before == SNAPSHOTS_MAX);
+}
+
+void pl_node_backup_leave(atomic_uint *count, bool is_whole)
+{
+    atomic_fetch_sub(count, is_whole ? WHOLE + 1 : 1);
+}
 
 /* ---- the moment ------------------------------------------------------------------------------------- */
 
@@ -117,11 +134,13 @@ int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table,
     *backup = (struct pl_node_backup){ .node = pl_attachment_node(attachment),
                                        .host = pl_host_hold(pl_attachment_node(attachment)),
                                        .attachment = attachment,
+                                       .is_whole = table.len == 0,
                                        .job = { .body = read_row, .done = deliver_row },
                                        .done = done,
                                        .state = state };
     pl_buf_append_bytes(&backup->table, table);
-    rc = pl_node_backup_admit(&backup->node->backups, table) ? pl_buf_status(&backup->table) : PL_EOVERLOAD;
+    rc = pl_node_backup_enter(&backup->node->backups, backup->is_whole) ? pl_buf_status(&backup->table)
+                                                                        : PL_EOVERLOAD;
     if (rc != 0) {
         pl_node_backup_close(backup);
         return rc;
@@ -147,7 +166,7 @@ void pl_node_backup_close(struct pl_node_backup *backup)
     pl_backup_close(backup->source);
     pl_offline_backup_close(backup->offline);
     pl_host_release(backup->host);
-    atomic_fetch_sub(&backup->node->backups, 1);
+    pl_node_backup_leave(&backup->node->backups, backup->is_whole);
     pl_buf_deinit(&backup->table);
     pl_buf_deinit(&backup->block);
     pl_buf_deinit(&backup->row.json);

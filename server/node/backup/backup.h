@@ -25,13 +25,11 @@ struct pl_node_backup_row {
 typedef void (*pl_node_backup_fn)(void *state, const struct pl_node_backup_row *row);
 
 /**
- * Count one more snapshot of a replica in `*count`, from which the caller subtracts it later, also after false. Each takes one of
- * the store's spare readers. Exports can take eight, and a ninth is kept for a backup or a check of the whole database.
+ * The snapshots of a replica, each of which takes one of the store's spare readers. There may be eight. If those are all of single
+ * tables, a backup or a check of the whole database gets a ninth. `*count` begins at 0. Leave also after a refusal.
  */
-static inline bool pl_node_backup_admit(atomic_uint *count, struct pl_bytes table)
-{
-    return atomic_fetch_add(count, 1) < 8U + (table.len == 0);
-}
+bool pl_node_backup_enter(atomic_uint *count, bool is_whole);
+void pl_node_backup_leave(atomic_uint *count, bool is_whole);
 
 #define PL_TOO_MANY_BACKUPS "eight other exports or backups are running: try again when one has ended"
 

@@ -13,7 +13,7 @@ struct pl_snapshot_part {
     struct pl_host *host; /* held */
     atomic_uint *count;   /* of its replica's snapshots */
     struct pl_attachment *attachment;
-    bool is_check, has_lag;
+    bool is_whole, is_check, has_lag;
     struct pl_buf table;
     pl_node_backup_fn done;
     void *state;
@@ -199,6 +199,7 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
     }
     *part = (struct pl_snapshot_part){ .host = host,
                                        .attachment = attachment,
+                                       .is_whole = options->table.len == 0,
                                        .is_check = options->is_check,
                                        .done = done,
                                        .state = state,
@@ -209,7 +210,7 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
     pl_buf_append_bytes(&part->table, options->table);
     part->count =
         options->group == PL_META_GROUP ? &pl_attachment_node(attachment)->backups : &host->snapshot_parts;
-    rc = pl_node_backup_admit(part->count, options->table) ? pl_buf_status(&part->table) : PL_EOVERLOAD;
+    rc = pl_node_backup_enter(part->count, part->is_whole) ? pl_buf_status(&part->table) : PL_EOVERLOAD;
     if (rc != 0) {
         pl_snapshot_part_close(part);
         return rc;
@@ -242,11 +243,13 @@ void pl_snapshot_part_close(struct pl_snapshot_part *part)
 {
     struct pl_host *host;
     atomic_uint *count;
+    bool is_whole;
 
     if (part == NULL)
         return;
     host = part->host;
     count = part->count;
+    is_whole = part->is_whole;
     pl_backup_close(part->backup);
     pl_verification_deinit(&part->verification);
     part->visit.body = unblock_and_free;
@@ -254,6 +257,6 @@ void pl_snapshot_part_close(struct pl_snapshot_part *part)
         pl_driver_run(host->replica->driver, &part->visit);
     else
         free_part(part);
-    atomic_fetch_sub(count, 1);
+    pl_node_backup_leave(count, is_whole);
     pl_host_release(host);
 }
