@@ -7,7 +7,7 @@ import { attribute, textOf, toJson, typeOf } from "./values.js";
 const isFormula = (text) => /^[^!-\uffff]*[=+\-@\t\r]/.test(text);
 
 /** An import asks about a last row that begins with such a word. @param {string} text */
-const labelsTotals = (text) => /^\s*(totals?|subtotal|grand total|sum|summe|gesamt|totale|totaal):?\s*$/i.test(text);
+const labelsTotals = (text) => /^\s*(totals?|subtotal|grand total|sum|summe|gesamt|totale|totaal|average|mittelwert):?\s*$/i.test(text);
 
 /** @param {string} text */
 const quoted = (text) => (/^$|[",;|\t\r\n]|^\s|\s$/.test(text) ? `"${text.replace(/"/g, '""')}"` : text);

@@ -17,8 +17,8 @@ static bool is_word(struct pl_bytes text, const char *word)
 
 bool pl_cell_labels_totals(struct pl_bytes text)
 {
-    static const char *const labels[] = { "total", "totals", "subtotal", "grand total", "sum",
-                                          "summe", "gesamt", "totale",   "totaal" };
+    static const char *const labels[] = { "total",  "totals", "subtotal", "grand total", "sum",       "summe",
+                                          "gesamt", "totale", "totaal",   "average",     "mittelwert" };
 
     text = pl_bytes_trim(text);
     if (text.len > 0 && text.data[text.len - 1] == ':')

@@ -14,7 +14,7 @@ struct reader {
     uint64_t previous_line; /* where the record before the current one ends */
     uint64_t repeated_header_count;
     uint64_t row_count, wider_row_count; /* wider: by one cell than the header */
-    uint64_t totals_line;                /* of the last row, if it looks like one of totals; 0: it does not */
+    uint64_t totals_line; /* of the first of the final rows that look like totals; 0: there are none */
     uint64_t skipped_totals_count;
     bool has_row_numbers[2]; /* so far the first column counts the rows from 0, or from 1 */
     bool has_stray_quote, has_underline;
@@ -114,7 +114,7 @@ static int find_totals(struct reader *reader)
     const struct pl_csv_records *records = &reader->records;
 
     if (reader->previous_line >= reader->header.body_line && pl_cell_labels_totals(label_of(records)))
-        reader->totals_line = records->line;
+        reader->totals_line = reader->totals_line != 0 ? reader->totals_line : records->line;
     else if (reader->totals_line != 0 && check_shape(reader) == 0 &&
              !pl_cell_is_empty(&records->cells[reader->header.key_column]))
         reader->totals_line = 0;
@@ -123,9 +123,14 @@ static int find_totals(struct reader *reader)
 
 static bool is_skipped_total(const struct reader *reader)
 {
-    return reader->job->options.totals == PL_TOTALS_SKIP &&
-           (reader->records.line == reader->totals_line ||
-            pl_name_equal_ignoring_case(label_of(&reader->records), pl_str("subtotal")));
+    struct pl_bytes label;
+
+    if (reader->job->options.totals != PL_TOTALS_SKIP)
+        return false;
+    label = label_of(&reader->records);
+    if (reader->totals_line != 0 && reader->records.line >= reader->totals_line)
+        return pl_cell_labels_totals(label);
+    return pl_name_equal_ignoring_case(label, pl_str("subtotal"));
 }
 
 static void observe_row_number(struct reader *reader)

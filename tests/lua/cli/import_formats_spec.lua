@@ -72,6 +72,8 @@ describe("perilune import", function()
       items = '{"Id":"a","RowName":1}\n{"Id":"b","RowName":3}' },
     ["totals"] = { ",Id,V\n0,a,1.5\nSubtotal,,1.5\n1,b,\nTotal:,,n/a\n", flag = "--totals skip",
       says = "2 rows of totals" },
+    ["several rows of totals"] = { "Id,V\na,1.5\nb,\nTotal,1.5\nAverage,0.75\n", flag = "--totals skip",
+      says = "2 rows of totals" },
     ["an item that looks like totals"] = { "Id,V\na,1.5\nSum,\n", flag = "--totals keep",
       items = '{"Id":"Sum"}\n' .. A },
     ["such an item before others"] = { "Id,V\na,1.5\nSum,\nb,\n", items = '{"Id":"Sum"}\n' .. BOTH },
