@@ -7,7 +7,7 @@ local server = require "server"
 local wire = require "wire"
 local workbench = require "workbench"
 
-local CHAT = "examples/chat"
+local CHAT = require("lfs").currentdir() .. "/examples/chat"
 local at
 
 local function fill(count, value)

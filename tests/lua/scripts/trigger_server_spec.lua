@@ -118,7 +118,8 @@ describe("triggers on a server #threads", function()
     start()
     ask('PUT Things {"id":"k"}')
     running:wait_for_triggers "Things"
-    write("things.lua", [[ return { table = "Things", partition_key = "id:S", stream = "keys_only" } ]])
+    write("things.lua", [[ return { table = "Things", partition_key = "id:S", stream = "keys_only",
+      triggers = { t = "drop" } } ]])
     assert.are.equal("OK\n", (ask("RELOAD")))
     assert.are.equal("ERR ResourceNotFoundException the table Things has no trigger t\n", (ask("DEADLETTERS Things/t")))
     server.execute("rm " .. folder .. "/scripts/things.lua")
