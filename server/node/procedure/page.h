@@ -31,7 +31,9 @@ struct pl_result_page {
     struct pl_probe *probe; /* of a search */
     struct pl_buf rows, scratch;
     struct pl_bytes start, end; /* the rows come after the first, and not after the second. Empty: no bound */
-    bool checks_filter;         /* the items are fetched only for pl_read_check_filter() */
+    const struct pl_item *adding; /* during pl_result_page_add_and_locate(): the present item */
+    struct pl_bytes *entry_tail;  /* and the place for its result */
+    bool checks_filter;           /* the items are fetched only for pl_read_check_filter() */
 };
 
 /** `request` must not be prepared, and `page` must not move. Close it after a failure too. */
@@ -41,13 +43,23 @@ int pl_result_page_open(struct pl_result_page *page, struct pl_executor *executo
 /** Call this when `stored` has its reply. Returns its failure, if it has one. */
 int pl_result_page_receive(struct pl_result_page *page);
 
-/* The next two functions, and pl_result_page_is_short(), are only for a query of a table or of a local index. */
+/* The next four functions, and pl_result_page_is_short(), are only for a query of a table or of a local index. */
 
 /** Whether the item of a prepared write can have a row on the page. More exact once it is received. */
 bool pl_result_page_may_have(const struct pl_result_page *page, const struct pl_operation *write);
 
-/** Remove the rows of the items with these encoded sort keys. It sorts `tails`. */
+/** Whether the page covers a row with this encoded sort key. It must be received. */
+bool pl_result_page_covers(const struct pl_result_page *page, struct pl_bytes tail);
+
+/** Remove the rows of the items with these encoded sort keys. It may sort `tails`. */
 void pl_result_page_remove(struct pl_result_page *page, struct pl_bytes *tails, uint32_t tail_count);
+
+/**
+ * Like pl_result_page_add(), for an index. `entry_tails` must be zeroed. For each item that has an entry, on the page or not, it gets the
+ * entry's encoded sort key, which lives as long as the page.
+ */
+int pl_result_page_add_and_locate(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
+                                  struct pl_bytes *entry_tails);
 
 /** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
 int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);

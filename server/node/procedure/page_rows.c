@@ -82,13 +82,17 @@ static bool covers(const struct pl_result_page *page, const struct row *row)
            (plan->walk.high.len == 0 || pl_bytes_compare(row->tail, plan->walk.high) < 0);
 }
 
+bool pl_result_page_covers(const struct pl_result_page *page, struct pl_bytes tail)
+{
+    return covers(page, &(struct row){ .pk = page->parsed.plan.pk, .tail = tail });
+}
+
 bool pl_result_page_may_have(const struct pl_result_page *page, const struct pl_operation *write)
 {
     const struct pl_plan *plan = &page->parsed.plan;
 
     return write->plan.table->id == plan->table->id && pl_bytes_equal(write->plan.pk, plan->pk) &&
-           (plan->index != NULL ||
-            covers(page, &(struct row){ .pk = write->plan.pk, .tail = write->plan.tail }));
+           (plan->index != NULL || pl_result_page_covers(page, write->plan.tail));
 }
 
 /* ---- rows --------------------------------------------------------------------------------------------- */
@@ -134,6 +138,12 @@ static int take_new(void *state, struct pl_item entry, struct pl_item item)
     struct row row = { .read = { entry, item } };
     int rc = locate(page, page->parsed.plan.index, entry, &row);
 
+    if (rc == 0 && page->entry_tail != NULL) {
+        for (; page->adding->bytes.data != item.bytes.data; page->adding++)
+            page->entry_tail++; /* that item has no entry */
+        *page->entry_tail = row.tail;
+        rc = pl_result_page_keep(&page->parsed.arena, page->entry_tail);
+    }
     return rc != 0 || !covers(page, &row) ? rc : keep_row(page, &row);
 }
 
@@ -151,6 +161,18 @@ static int add_rows(struct pl_result_page *page, const struct pl_item *items, ui
     return rc != 0 ? rc : pl_result_page_preview(page, items, count, take_new);
 }
 
+int pl_result_page_add_and_locate(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
+                                  struct pl_bytes *entry_tails)
+{
+    int rc;
+
+    page->adding = items;
+    page->entry_tail = entry_tails;
+    rc = add_rows(page, items, count);
+    page->entry_tail = NULL;
+    return rc;
+}
+
 static int compare_tails(const void *a, const void *b)
 {
     return pl_bytes_compare(*(const struct pl_bytes *)a, *(const struct pl_bytes *)b);
@@ -161,7 +183,8 @@ void pl_result_page_remove(struct pl_result_page *page, struct pl_bytes *tails, 
     size_t count, pk_len = page->parsed.plan.pk.len;
     struct row *rows = rows_of(page, &count);
 
-    qsort(tails, tail_count, sizeof *tails, compare_tails);
+    if (count > 0)
+        qsort(tails, tail_count, sizeof *tails, compare_tails);
     for (size_t i = count; i-- > 0;) {
         struct pl_bytes tail = pl_bytes(rows[i].item_key.data + pk_len, rows[i].item_key.len - pk_len);
 

@@ -199,10 +199,15 @@ static int combine_updates(struct pl_runner *runner, struct pl_arena *arena, str
     return rc;
 }
 
+static struct pl_arena *arena_of(struct pl_runner *runner)
+{
+    return runner->options.arena != NULL ? runner->options.arena : &runner->arena;
+}
+
 static int add_to_buffer(struct pl_runner *runner, struct pl_operation *request, struct pl_operation *write,
                          const struct pl_item *image, struct pl_call_site site)
 {
-    struct pl_arena *arena = runner->options.arena != NULL ? runner->options.arena : &runner->arena;
+    struct pl_arena *arena = arena_of(runner);
     int rc = make_room(runner, request, write, image);
 
     if (rc == 0)
@@ -351,14 +356,39 @@ static uint32_t narrow(const struct pl_runner *runner, const struct pl_result_pa
     return kept;
 }
 
+/* Only the shard can compute an entry, so a run that queries an index after each write must not ask for all of them again. */
+static bool may_have_entry(const struct pl_runner *runner, const struct pl_result_page *page,
+                           uint32_t position)
+{
+    const struct pl_index *index = page->parsed.plan.index;
+    const struct pl_bytes *tail =
+        index == NULL ? NULL : pl_write_buffer_find_entry(&runner->buffer, position, index->id);
+
+    return tail == NULL || (tail->len > 0 && pl_result_page_covers(page, *tail));
+}
+
+/* `items` are the images of the writes at `positions`. */
+static int add_entries(struct pl_runner *runner, struct pl_result_page *page, const struct pl_item *items,
+                       const uint32_t *positions, uint32_t count)
+{
+    struct pl_bytes *tails = pl_arena_zalloc(&page->parsed.arena, count, sizeof *tails);
+    int rc = tails == NULL ? PL_ENOMEM : pl_result_page_add_and_locate(page, items, count, tails);
+
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        rc = pl_write_buffer_note_entry(&runner->buffer, arena_of(runner), positions[i],
+                                        page->parsed.plan.index->id, tails[i]);
+    return rc;
+}
+
 static int replace_rows(struct pl_runner *runner, struct pl_result_page *page, const uint32_t *positions,
                         uint32_t count)
 {
     struct pl_item *items = pl_arena_alloc(&page->parsed.arena, count * sizeof *items);
     struct pl_bytes *tails = pl_arena_alloc(&page->parsed.arena, count * sizeof *tails);
+    uint32_t *item_positions = pl_arena_alloc(&page->parsed.arena, count * sizeof *item_positions);
     uint32_t item_count = 0;
 
-    if (items == NULL || tails == NULL)
+    if (items == NULL || tails == NULL || item_positions == NULL)
         return PL_ENOMEM;
     for (uint32_t i = count; i-- > 0;) {
         const struct pl_operation *write = &runner->buffer.writes[positions[i]];
@@ -368,13 +398,32 @@ static int replace_rows(struct pl_runner *runner, struct pl_result_page *page, c
             return rc;
         tails[i] = write->plan.tail;
         items[item_count] = watch_image(&runner->buffer, page, positions[i]);
-        item_count += items[item_count].bytes.len > 0;
+        item_positions[item_count] = positions[i];
+        item_count += items[item_count].bytes.len > 0 && may_have_entry(runner, page, positions[i]);
     }
     pl_result_page_remove(page, tails, count);
-    return item_count == 0 ? 0 : pl_result_page_add(page, items, item_count);
+    if (item_count == 0)
+        return 0;
+    return page->parsed.plan.index == NULL ? pl_result_page_add(page, items, item_count)
+                                           : add_entries(runner, page, items, item_positions, item_count);
 }
 
-/* Each write may remove a row, and the page must still be full. In a computed index it may remove many, so each pass reads more. */
+/*
+ * How many stored rows to read beyond the limit, so that the page is still full without those that the writes remove. They count as
+ * reads, so the first pass expects few. In a table only a delete removes a row, but in an index any write may.
+ */
+static uint32_t count_spare_rows(const struct pl_runner *runner, const struct pl_result_page *page,
+                                 const uint32_t *positions, uint32_t count, uint32_t pass)
+{
+    uint64_t spare = page->parsed.plan.index != NULL ? page->stored.asked.walk.limit : 0;
+
+    if (pass > 0)
+        return count << (pass - 1);
+    for (uint32_t i = 0; i < count; i++)
+        spare += runner->buffer.writes[positions[i]].name == PL_OP_DELETE;
+    return spare < count ? (uint32_t)spare : count;
+}
+
 static int merge_writes(struct pl_runner *runner, struct pl_result_page *page, struct pl_buf *found,
                         uint32_t pass)
 {
@@ -383,7 +432,7 @@ static int merge_writes(struct pl_runner *runner, struct pl_result_page *page, s
     int rc;
 
     if (page->stored.asked.walk.limit > 0)
-        page->stored.asked.walk.limit += count << pass;
+        page->stored.asked.walk.limit += count_spare_rows(runner, page, positions, count, pass);
     pl_migrate_and_run(runner->executor, &page->stored);
     rc = pl_result_page_receive(page);
     if (rc != 0)

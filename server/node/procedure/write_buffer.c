@@ -295,6 +295,41 @@ void pl_write_buffer_find_collection(struct pl_write_buffer *buffer, const struc
             pl_buf_append(out, &at, sizeof at);
 }
 
+/* ---- index entries ---------------------------------------------------------------------------------- */
+
+struct pl_known_entry {
+    uint32_t index_id;
+    struct pl_bytes tail;
+    struct pl_known_entry *next;
+};
+
+int pl_write_buffer_note_entry(struct pl_write_buffer *buffer, struct pl_arena *arena, uint32_t position,
+                               uint32_t index_id, struct pl_bytes tail)
+{
+    struct pl_write_note *note = &buffer->notes[position];
+    struct pl_known_entry *entry;
+
+    /* Loops may see different images of such a write. */
+    if (note->past != NULL || pl_write_buffer_find_entry(buffer, position, index_id) != NULL)
+        return 0;
+    entry = pl_arena_alloc(arena, sizeof *entry);
+    if (entry == NULL || !copy_bytes(arena, tail, &tail))
+        return PL_ENOMEM;
+    *entry = (struct pl_known_entry){ index_id, tail, note->entries };
+    note->entries = entry;
+    return 0;
+}
+
+const struct pl_bytes *pl_write_buffer_find_entry(const struct pl_write_buffer *buffer, uint32_t position,
+                                                  uint32_t index_id)
+{
+    const struct pl_known_entry *entry = buffer->notes[position].entries;
+
+    while (entry != NULL && entry->index_id != index_id)
+        entry = entry->next;
+    return entry != NULL ? &entry->tail : NULL;
+}
+
 /* ---- repeated updates ------------------------------------------------------------------------------- */
 
 bool pl_write_buffer_find_repeat(struct pl_write_buffer *buffer, struct pl_write_repeat *out)
@@ -370,6 +405,7 @@ int pl_write_buffer_combine(struct pl_write_buffer *buffer, struct pl_arena *are
         if (buffer->notes[repeat.earlier].is_watched && keep_image(buffer, arena, repeat) != 0)
             return PL_ENOMEM;
         buffer->notes[repeat.earlier].is_watched = buffer->notes[repeat.later].is_watched;
+        buffer->notes[repeat.earlier].entries = NULL;
         pl_operation_deinit(earlier);
         *earlier = *later;
     } else if (is_plain_addition(earlier) && is_plain_addition(later) &&

@@ -24,7 +24,8 @@ struct pl_write_buffer {
         uint32_t number; /* how many writes were added before it */
         bool is_update;  /* it was asked as an update with SET or ADD, even if it is a final PUT now */
         bool is_watched; /* it is final, and a loop may need its present image for a further page */
-        struct pl_past_image *past; /* watched images that combining has replaced, the newest first */
+        struct pl_past_image *past;     /* watched images that combining has replaced, the newest first */
+        struct pl_known_entry *entries; /* of the present image, in the local indexes that were queried */
     } * notes;
     struct pl_operation **found; /* room for the result of pl_write_buffer_find() */
     uint32_t count, capacity;
@@ -91,5 +92,16 @@ void pl_write_buffer_fold(struct pl_write_buffer *buffer, bool (*can_fold)(const
 /** The image that the final write at `position` had after `added_count` writes, if it was watched since then. A delete has no bytes. */
 struct pl_item pl_write_buffer_image(const struct pl_write_buffer *buffer, uint32_t position,
                                      uint32_t added_count);
+
+/**
+ * Remember where the final write at `position` has its entry in a local index. `tail` is the entry's encoded sort key, or empty if there
+ * is no entry. `arena` is that of pl_write_buffer_add(). PL_ENOMEM.
+ */
+int pl_write_buffer_note_entry(struct pl_write_buffer *buffer, struct pl_arena *arena, uint32_t position,
+                               uint32_t index_id, struct pl_bytes tail);
+
+/** The remembered tail, or NULL if it is not known. */
+const struct pl_bytes *pl_write_buffer_find_entry(const struct pl_write_buffer *buffer, uint32_t position,
+                                                  uint32_t index_id);
 
 #endif

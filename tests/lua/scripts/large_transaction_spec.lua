@@ -27,6 +27,41 @@ local MODULES = {
         return { sum = sum, last = db:get("Lines", { P = args.p, N = args.count - 1 }).Value }
       end,
     } }]],
+  ["staff.lua"] = [[local function named(db, org, name) return db:count("Staff/ByName", { Org = org, Lower = name }) end
+    return { table = "Staff", partition_key = "Org:S", sort_key = "No:N",
+    indexes = { ByRank = { sort_key = "Rank:N" },
+      ByName = { sort_key = "Lower:S", unique = true, project = function(person)
+        return person.Name and { Lower = person.Name:lower() }
+      end } },
+    procedures = {
+      append = function(db, args)
+        for _ = 1, args.count do
+          local last = db:query_page(args.source, { Org = args.org }, { limit = 1, descending = true }).items[1]
+          db:put("Staff", { Org = args.org, No = last.No + 1, Rank = last.Rank + 1 })
+        end
+      end,
+      demote = function(db, args)
+        local order = {}
+        for i = 1, args.count do
+          order[i] = db:query_page("Staff/ByRank", { Org = args.org }, { limit = 1 }).items[1].No
+          db:update("Staff", { Org = args.org, No = order[i] }, { remove = { "Rank" } })
+        end
+        return order
+      end,
+      rename = function(db, args)
+        for no = 1, 150 do
+          assert(named(db, args.org, "old" .. no) == 0)
+          db:put("Staff", { Org = args.org, No = no, Rank = no, Name = no % 3 > 0 and "Old" .. no or nil })
+        end
+        for no = 1, 30 do
+          assert(named(db, args.org, "old" .. no) == (no % 3 > 0 and 1 or 0))
+          assert(db:count("Staff/ByRank", { Org = args.org, Rank = no }) == 1)
+          db:update("Staff", { Org = args.org, No = no }, { set = { Name = "New" .. no } })
+          assert(named(db, args.org, "old" .. no) == 0 and named(db, args.org, "new" .. no) == 1)
+        end
+        return db:count("Staff/ByName", { Org = args.org })
+      end,
+    } }]],
   ["orders.lua"] = [[return { table = "Orders", partition_key = "Id:S", stream = "new_image", triggers = { t = {
     retries = 0, run = function(records, db)
       for _, r in ipairs(records) do
@@ -77,6 +112,20 @@ for _, kind in ipairs(deployments.KINDS) do
     it("reads its own writes", function()
       assert.are.same({ sum = 150 * 150, last = 299 }, assert(db:call("rewrite", { p = "own", count = 300 })))
       assert.are.same({ sum = 150 * 150, last = 299 }, assert(db:call("rewrite", { p = "own", count = 300 })))
+    end)
+
+    it("reads few rows for a query with a limit after each write", function()
+      local people = {}
+      for no = 1, 200 do people[no] = { Org = "big", No = no, Rank = no } end
+      assert(db:load("Staff", people))
+      assert(db:call("append", { source = "Staff", org = "big", count = 200 }))
+      assert(db:call("append", { source = "Staff/ByRank", org = "big", count = 200 }))
+      assert.are.equal(600, db:count("Staff", { Org = "big" }, { consistent = true }))
+      assert.are.same({ 1, 2, 3, 4, 5, 6 }, assert(db:call("demote", { org = "big", count = 6 })))
+    end)
+
+    it("finds the present index entries of its writes, however often it asks", function()
+      assert.are.equal(110, assert(db:call("rename", { org = "renamed" })))
     end)
 
     it("is all or nothing in a trigger, whose batch is divided until it fits", function()
