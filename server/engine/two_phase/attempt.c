@@ -209,13 +209,13 @@ static bool may_only_validate(const struct pl_attempt *attempt, uint16_t own_gro
     return stores_nothing(attempt, op);
 }
 
+/* What a link of 1 Mbit/s carries between two repeats. A part that was lost in a failover must still be in time. */
+enum { BYTES_PER_REPEAT = 12500, SKIPPED_REPEATS_MAX = 9 };
+
 /*
  * The own items were read with the writes that are still in flight. A validation leaves only when those are applied. Otherwise the
  * other group could acknowledge a later write, and a get after that could still miss what this transaction has seen.
  */
-/* What a link of 1 Mbit/s carries between two repeats. A part that was lost in a failover must still be in time. */
-enum { BYTES_PER_REPEAT = 12500, SKIPPED_REPEATS_MAX = 9 };
-
 static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, const struct pl_leader_turn *turn,
                      struct pl_operation *op, uint32_t part)
 {

@@ -512,12 +512,6 @@ static bool may_write(const struct pl_leader_turn *turn)
     return !turn->is_blocked && turn->may_write(turn);
 }
 
-/* A large prepare takes longer, and needless copies of it would make that worse. */
-static uint64_t prepare_repeat_ms(const struct pl_operation *op)
-{
-    return REPEAT_MS + op->child_count / 2000 * REPEAT_MS;
-}
-
 static void keep_preparing(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t,
                            bool again)
 {
@@ -528,7 +522,7 @@ static void keep_preparing(struct pl_coordinator *c, const struct pl_leader_turn
     else if (rc != 0)
         conclude(c, turn, t, c->callbacks.refuse(c->callbacks.state, t->op, rc, false));
     else if (!pl_attempt_is_answered(&t->attempt))
-        wake_at(c, t, turn->now_ns + prepare_repeat_ms(t->op) * PL_MS_NS);
+        wake_at(c, t, turn->now_ns + REPEAT_MS * PL_MS_NS);
     else if (may_write(turn))
         decide(c, turn, t);
     else
