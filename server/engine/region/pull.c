@@ -88,7 +88,10 @@ static bool refuses_page(struct pl_flow *flow)
     return true;
 }
 
-/* The reply ends before this page. Returns its size, or 0 if it may be sent. */
+/*
+ * The reply ends before this page. Returns its size, or 0 if it may be sent. The mark and the clock floor stay, because the reply's
+ * last page must cover all reads before it.
+ */
 static uint64_t withhold(const struct served *served, struct pl_region_result *result)
 {
     uint64_t bytes = result->rows.len;
@@ -97,7 +100,9 @@ static uint64_t withhold(const struct served *served, struct pl_region_result *r
         return 0;
     *result = (struct pl_region_result){ .to = served->read.after,
                                          .is_at_end = true,
-                                         .acknowledged = result->acknowledged };
+                                         .acknowledged = result->acknowledged,
+                                         .clock_floor_us = result->clock_floor_us,
+                                         .mark = result->mark };
     return bytes;
 }
 
