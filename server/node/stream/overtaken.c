@@ -109,6 +109,7 @@ static int search_piece(const struct check *c, const struct pl_stream_walk *walk
         if (i == PIECE_RECORDS || (rc = note_record(c, &record)) != 0)
             return rc;
         *searched = record.sequence;
+        pl_snapshot_release_step(walk->snapshot);
         rc = pl_stream_next(walk, &record);
     }
     *searched = position;
