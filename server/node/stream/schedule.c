@@ -5,6 +5,18 @@
 
 enum { RELOAD_PAUSE_MS = 200, AT_ONCE_NS = 1, DELIVER_HELD_BYTES_MAX = 32 << 20 };
 
+/* Each delivery holds one of the 64 threads for tasks while it waits. See may_add_delivery(). */
+enum {
+    DELIVERIES_MAX = 56,
+    FURTHER_DELIVERIES_MAX = 48,
+    SLOW_DELIVERIES_MAX = 40,
+    SHARED_DELIVERIES_MAX = 32
+};
+enum { SLOW_STEP_NS = 1000 * 1000 * 1000 };
+
+/* A `deliver` trigger is slow from a slow delivery until its next quick one. */
+enum kind { RUN, QUICK, SLOW, KINDS };
+
 /* A lane, and the result of its last step. */
 struct slot {
     struct pl_trigger_lane lane;
@@ -50,6 +62,8 @@ struct pl_schedule_entry {
     uint32_t held;           /* how many tasks and other users hold it */
     bool retired;            /* the table's definition has another trigger instead, or none */
     bool was_named;          /* by the set of tables that is being learned */
+    bool is_oldest;          /* no earlier definition of the trigger has an entry any more */
+    enum kind kind;
     /* The last search found nothing, and none will before this time, unless the stream has news. 0: search again. */
     uint64_t quiet_until_ns;
     uint32_t quiet_news;
@@ -59,7 +73,13 @@ struct pl_schedule_entry {
 struct pl_schedule {
     struct pl_schedule_options options;
     struct pl_schedule_entry *entries;
-    struct pl_schedule_entry *run_turn, *deliver_turn; /* where the next search of each kind begins */
+    uint32_t entry_count;
+    struct {
+        struct pl_schedule_entry *turn; /* where the next search begins */
+        uint32_t entry_count;
+        uint32_t taken;
+    } kinds[KINDS];
+    bool slow_go_first; /* in the next search for a delivery */
     struct pl_trigger_budget budget;
     uint32_t epochs[]; /* of each partition; 0: another group owns it */
 };
@@ -106,7 +126,10 @@ static void free_entry(struct pl_schedule *schedule, struct pl_schedule_entry *e
     while (*at != entry)
         at = &(*at)->next;
     *at = entry->next;
-    schedule->run_turn = schedule->deliver_turn = NULL;
+    schedule->entry_count--;
+    schedule->kinds[entry->kind].entry_count--;
+    for (enum kind kind = 0; kind < KINDS; kind++)
+        schedule->kinds[kind].turn = NULL;
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)
         free_place(entry->source.budget, &entry->places[p]);
     pl_table_unref(entry->source.table);
@@ -219,6 +242,9 @@ static int add_entry(struct pl_schedule *schedule, struct pl_table *table, const
     entry->was_named = true;
     entry->next = schedule->entries;
     schedule->entries = entry;
+    schedule->entry_count++;
+    entry->kind = trigger->deliver ? QUICK : RUN;
+    schedule->kinds[entry->kind].entry_count++;
     if (before == NULL || inherit(schedule, entry, before) == 0)
         return 0;
     free_entry(schedule, entry);
@@ -441,38 +467,50 @@ static bool take_at(struct pl_schedule *schedule, struct pl_schedule_entry *entr
     taken = place->slots == NULL ? take_loading(entry, partition, out->applied, now_ns, out, due_ns)
                                  : take_lane(place, trims, now_ns, out, due_ns);
     taken = taken || take_retries(schedule, now_ns, out, due_ns);
-    entry->held += taken;
-    entry->taken += taken;
-    return taken;
+    if (!taken)
+        return false;
+    out->began_ns = now_ns;
+    out->records_before = atomic_load(&entry->stats.records);
+    entry->held++;
+    entry->taken++;
+    schedule->kinds[entry->kind].taken++;
+    return true;
 }
 
 /* A changed trigger waits for its predecessor's steps. It would otherwise run their records too, or deliver later ones first. */
-static bool awaits_predecessor(const struct pl_schedule_entry *entry)
+static bool awaits_predecessor(struct pl_schedule_entry *entry)
 {
-    for (const struct pl_schedule_entry *older = entry->next; older != NULL; older = older->next)
-        if (older->source.trigger.id == entry->source.trigger.id && older->taken > 0)
+    if (entry->is_oldest)
+        return false;
+    entry->is_oldest = true;
+    for (const struct pl_schedule_entry *older = entry->next; older != NULL; older = older->next) {
+        if (older->source.trigger.id != entry->source.trigger.id)
+            continue;
+        entry->is_oldest = false;
+        if (older->taken > 0)
             return true;
+    }
     return false;
 }
 
-/* Once many deliveries are under way, the remaining workers are kept for triggers that have none, and for jobs. */
+/* The last threads are kept for jobs, those before them for quick triggers that have no delivery, and those before for any quick one. */
 static bool may_add_delivery(const struct pl_schedule *schedule, const struct pl_schedule_entry *entry)
 {
-    enum { SHARED_DELIVERIES_MAX = 32 };
     const struct pl_trigger *trigger = &entry->source.trigger;
-    uint32_t deliveries = 0,
-             own_max = trigger->is_lambda ? trigger->concurrency : schedule->options.deliveries_max;
+    uint32_t own_max = trigger->is_lambda ? trigger->concurrency : schedule->options.deliveries_max;
+    uint32_t quick = schedule->kinds[QUICK].taken, slow = schedule->kinds[SLOW].taken;
 
-    for (const struct pl_schedule_entry *other = schedule->entries; other != NULL; other = other->next)
-        deliveries += other->source.trigger.deliver ? other->taken : 0;
-    return entry->taken == 0 || (entry->taken < own_max && deliveries < SHARED_DELIVERIES_MAX);
+    if (entry->taken == 0)
+        return quick + slow < DELIVERIES_MAX && (entry->kind == QUICK || slow < SLOW_DELIVERIES_MAX);
+    return entry->taken < own_max && quick + slow < FURTHER_DELIVERIES_MAX &&
+           (entry->kind == QUICK ? quick : quick + slow) < SHARED_DELIVERIES_MAX;
 }
 
-static bool may_take(const struct pl_schedule *schedule, const struct pl_schedule_entry *entry, bool deliver)
+static bool may_take(const struct pl_schedule *schedule, struct pl_schedule_entry *entry)
 {
-    if (entry->retired || entry->source.trigger.paused || entry->source.trigger.deliver != deliver)
+    if (entry->retired || entry->source.trigger.paused)
         return false;
-    return (!deliver || may_add_delivery(schedule, entry)) && !awaits_predecessor(entry);
+    return (entry->kind == RUN || may_add_delivery(schedule, entry)) && !awaits_predecessor(entry);
 }
 
 /* Each trigger remembers its next partition, so one that often hits its limit still serves all of them. */
@@ -504,27 +542,41 @@ static bool take_unless_quiet(struct pl_schedule *schedule, struct pl_schedule_e
     return taken;
 }
 
-bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, const struct pl_wait_limit *limit,
-                      uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
+/* Each kind has its own turn, so that slow triggers get their threads in order, whatever the quick ones do meanwhile. */
+static bool take_of_kind(struct pl_schedule *schedule, enum kind kind, const struct pl_wait_limit *limit,
+                         uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
 {
-    struct pl_schedule_entry **turn = deliver ? &schedule->deliver_turn : &schedule->run_turn;
-    uint32_t count = 0, visits;
+    struct pl_schedule_entry **turn = &schedule->kinds[kind].turn;
 
-    *due_ns = UINT64_MAX;
-    for (struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next)
-        count++;
-    for (visits = count; visits > 0; visits--, *turn = (*turn)->next) {
+    if (schedule->kinds[kind].entry_count == 0)
+        return false;
+    for (uint32_t visits = schedule->entry_count; visits > 0; visits--, *turn = (*turn)->next) {
         if (*turn == NULL)
             *turn = schedule->entries;
-        if (!may_take(schedule, *turn, deliver) ||
+        if ((*turn)->kind != kind || !may_take(schedule, *turn) ||
             (limit != NULL && pl_wait_limit_defers(limit, (*turn)->source.trigger.id)))
             continue;
         if ((*turn)->turn_partition > 0)
-            visits = count + 1; /* come back for its earlier partitions */
+            visits = schedule->entry_count + 1; /* come back for its earlier partitions */
         if (take_unless_quiet(schedule, *turn, now_ns, out, due_ns))
             return true;
     }
     return false;
+}
+
+bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, const struct pl_wait_limit *limit,
+                      uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    enum kind first = schedule->slow_go_first ? SLOW : QUICK;
+
+    *due_ns = UINT64_MAX;
+    if (!deliver)
+        return take_of_kind(schedule, RUN, limit, now_ns, out, due_ns);
+    if (!take_of_kind(schedule, first, limit, now_ns, out, due_ns) &&
+        !take_of_kind(schedule, first == SLOW ? QUICK : SLOW, limit, now_ns, out, due_ns))
+        return false;
+    schedule->slow_go_first = out->entry->kind == QUICK;
+    return true;
 }
 
 static void note_state(struct slot *slot)
@@ -562,6 +614,22 @@ static void end_retries(struct retry_lane *retries, enum pl_lane_step step)
         retries->due_ns = step == PL_LANE_WAIT ? retries->lane.lane.due_ns : AT_ONCE_NS;
 }
 
+static void change_kind(struct pl_schedule *schedule, struct pl_schedule_entry *entry, enum kind kind)
+{
+    schedule->kinds[entry->kind].entry_count--;
+    schedule->kinds[entry->kind].taken -= entry->taken;
+    entry->kind = kind;
+    schedule->kinds[kind].entry_count++;
+    schedule->kinds[kind].taken += entry->taken;
+}
+
+/* A step that has only read or saved says nothing about the receiver. */
+static void note_speed(struct pl_schedule *schedule, const struct pl_schedule_task *task, uint64_t now_ns)
+{
+    if (task->entry->kind != RUN && atomic_load(&task->entry->stats.records) != task->records_before)
+        change_kind(schedule, task->entry, now_ns >= task->began_ns + SLOW_STEP_NS ? SLOW : QUICK);
+}
+
 bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
                            enum pl_lane_step step, uint64_t now_ns)
 {
@@ -591,6 +659,8 @@ bool pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedul
         note_state(slot);
     }
     task->entry->taken--;
+    schedule->kinds[task->entry->kind].taken--;
+    note_speed(schedule, task, now_ns);
     task->entry->quiet_until_ns = 0;
     release(schedule, task->entry);
     return is_retired;

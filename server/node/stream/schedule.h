@@ -19,6 +19,8 @@
  * Each partition has one more lane for the retries of an unordered trigger. Those lanes take at most half of the trigger's workers, so
  * that retries which time out do not hold up new records.
  *
+ * The `deliver` triggers whose receivers are slow share a part of the threads, so that they do not hold up the others, or jobs.
+ *
  * After a change of `parallel`, a partition keeps its old slots until they all stand at one position, because new slots could
  * not tell which records are done. Meanwhile no lane reads beyond the foremost one, unless a lane waits for a retry.
  */
@@ -58,6 +60,9 @@ struct pl_schedule_task {
     uint64_t applied;              /* how far the lane may read */
     struct pl_trigger_lane *lanes; /* to load: PL_PROGRESS_SLOTS_MAX of them; NULL: the task is a step */
     struct pl_trigger_lane *lane;
+
+    /* Private: the time and the trigger's count of records when it was taken. */
+    uint64_t began_ns, records_before;
 };
 
 /**
