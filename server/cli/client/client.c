@@ -53,14 +53,20 @@ void pl_shell_client_close(struct pl_shell_client *client)
         (struct pl_shell_client){ .fd = -1, .address = client->address, .timed_out = client->timed_out };
 }
 
-static int lost(struct pl_shell_client *client, struct pl_reason *why)
+void pl_shell_client_reset_at_close(struct pl_shell_client *client)
 {
     static const struct linger reset = { .l_onoff = 1 };
+
+    if (client->fd >= 0)
+        (void)setsockopt(client->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+}
+
+static int lost(struct pl_shell_client *client, struct pl_reason *why)
+{
     char text[PL_ADDRESS_TEXT_MAX];
 
     /* After a normal close the kernel would still deliver the requests, whenever the server comes back. */
-    if (client->fd >= 0)
-        (void)setsockopt(client->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    pl_shell_client_reset_at_close(client);
     pl_shell_client_close(client);
     if (!client->timed_out)
         return pl_reason_set(why, PL_ECLOSED, "the server has closed the connection");

@@ -48,6 +48,9 @@ int pl_shell_client_connect(struct pl_shell_client *client, const struct pl_addr
                             struct pl_tls_keys *tls, struct pl_reason *why);
 void pl_shell_client_close(struct pl_shell_client *client);
 
+/** Break the connection when it is closed, or when the process ends. After a normal close the server finishes its requests. */
+void pl_shell_client_reset_at_close(struct pl_shell_client *client);
+
 /**
  * Ask for heartbeats and the database's identity. The kernel accepts connections for a paused process, so the server
  * must answer within `timeout_ms`. On failure the client is closed.

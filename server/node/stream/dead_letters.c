@@ -10,7 +10,8 @@ enum { PURGE_LETTERS_MAX = 500, PURGE_BYTES_MAX = 256 << 10 };
 /* A walk over all dead letters, or over a single one. */
 struct work {
     struct pl_trigger_context *context;
-    const struct pl_trigger_source *source;
+    struct pl_letter_host *host;
+    const struct pl_trigger_source *source; /* the host's */
     struct pl_operation *op;
     bool alone;
     struct pl_span span;
@@ -128,6 +129,36 @@ static int replay_one(struct work *work)
     return 0;
 }
 
+static int end_early(struct work *work, const char *cause)
+{
+    return pl_operation_refuse(work->op, PL_ECLOSED, "%s: %llu were replayed, the others are kept", cause,
+                               (unsigned long long)work->done);
+}
+
+/* A replay can take hours, so it follows reloads, and ends when nobody wants it any more. */
+static int prepare_next(struct work *work)
+{
+    const atomic_bool *is_abandoned = work->op->is_abandoned;
+    struct pl_trigger before = work->source->trigger;
+    const struct pl_trigger *now;
+    int rc;
+
+    if (work->context->is_ending(work->context->state))
+        return end_early(work, "the server ends");
+    if (is_abandoned != NULL && atomic_load(is_abandoned))
+        return end_early(work, "the client has left");
+    rc = work->host->renew(work->host);
+    if (rc == PL_ENOTFOUND || rc == PL_ENOTABLE)
+        return end_early(work, "the trigger was removed");
+    if (rc != 0)
+        return rc;
+    work->source = work->host->source;
+    now = &work->source->trigger;
+    if (now->id != before.id || now->deliver != before.deliver || now->is_omitted)
+        return end_early(work, "the trigger was replaced or removed");
+    return now->paused && !before.paused ? end_early(work, "the trigger was paused") : 0;
+}
+
 static int replay(struct work *work)
 {
     int rc;
@@ -143,10 +174,9 @@ static int replay(struct work *work)
             rc = replay_one(work);
         if (rc < 0 || work->alone)
             return rc < 0 ? rc : 0;
-        if (work->context->is_ending(work->context->state))
-            return pl_operation_refuse(work->op, PL_ECLOSED,
-                                       "the server ends: %llu were replayed, the others are kept",
-                                       (unsigned long long)work->done);
+        rc = prepare_next(work);
+        if (rc != 0)
+            return rc;
     }
     return rc;
 }
@@ -255,10 +285,10 @@ static int interrupt(struct work *work, int rc)
         (unsigned long long)work->done, work->op->name == PL_OP_PURGE_DEAD_LETTERS ? "purged" : "replayed");
 }
 
-void pl_dead_letters_run(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+void pl_dead_letters_run(struct pl_trigger_context *context, struct pl_letter_host *host,
                          struct pl_operation *op)
 {
-    struct work work = { .context = context, .source = source, .op = op };
+    struct work work = { .context = context, .host = host, .source = host->source, .op = op };
     int rc = begin(&work);
 
     if (rc == 0)

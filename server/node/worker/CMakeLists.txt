@@ -5,6 +5,7 @@ add_library(pl_node_worker STATIC
   eager.c
   extra_workers.c
   jobs.c
+  letter_request.c
   limited_run.c
   prefetch.c
   procedures.c

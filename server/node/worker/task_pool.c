@@ -170,6 +170,14 @@ static void update_script(struct worker *worker)
     pl_worker_await_tables(worker->base);
 }
 
+void pl_task_pool_renew_script(struct pl_trigger_context *context)
+{
+    struct worker *worker = pl_container_of(context, struct worker, context);
+
+    worker->begun_ms = pl_clock_wall_ms(&worker->pool->base.options.clock);
+    update_script(worker);
+}
+
 /* ---- a worker --------------------------------------------------------------------------------------- */
 
 static bool is_stopping(const struct worker *worker)
@@ -212,8 +220,7 @@ static void run_next(struct worker *worker)
     if (pool->first == NULL)
         pool->last = &pool->first;
     pthread_mutex_unlock(&pool->lock);
-    worker->begun_ms = pl_clock_wall_ms(&pool->base.options.clock);
-    update_script(worker);
+    pl_task_pool_renew_script(&worker->context);
     worker->base->term = work->term;
     work->run(work, &worker->context);
     pthread_mutex_lock(&pool->lock);

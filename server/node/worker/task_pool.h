@@ -34,6 +34,9 @@ void pl_task_pool_free(struct pl_task_pool *pool);
 /** Take `script`, which may be NULL. Each worker loads a copy before its next piece of work. Any thread. */
 void pl_task_pool_switch(struct pl_task_pool *pool, struct pl_script *script);
 
+/** For long work, between two of its tasks: load the newest modules into the context that it was given. */
+void pl_task_pool_renew_script(struct pl_trigger_context *context);
+
 /** Any thread. Fails without running the work if the pool is stopping, or cannot start its first worker. */
 int pl_task_pool_submit(struct pl_task_pool *pool, struct pl_task_work *work);
 

@@ -5,6 +5,7 @@
 #include "node/stream/dead_letters.h"
 #include "node/task/http_client.h"
 #include "node/worker/jobs.h"
+#include "node/worker/letter_request.h"
 
 #include <stdlib.h>
 
@@ -233,7 +234,7 @@ static void run_letter_request(struct pl_task_work *work, struct pl_trigger_cont
     struct letter_request *request = pl_container_of(work, struct letter_request, work);
     struct pl_operation *op = request->op;
 
-    pl_triggers_serve_dead_letters(request->tasks->triggers, context, op);
+    pl_letter_request_serve(request->tasks->triggers, context, pl_task_pool_renew_script, op);
     free_letter_request(request);
     pl_attachment_return(op, op);
 }

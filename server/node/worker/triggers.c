@@ -2,9 +2,9 @@
 #include "node/worker/triggers.h"
 
 #include "base/timed_wait.h"
-#include "node/stream/dead_letters.h"
 #include "node/stream/feed.h"
 #include "node/worker/extra_workers.h"
+#include "node/worker/letter_request.h"
 #include "node/worker/worker_relay.h"
 
 #include <stdio.h>
@@ -215,8 +215,7 @@ static bool leads(const struct pl_triggers *triggers)
     return lease == NULL || pl_lease_term(lease) != 0;
 }
 
-/* A reply that there are no dead letters has no entry in the log, so only the lease proves it. */
-static bool holds_lease(const struct pl_triggers *triggers)
+bool pl_triggers_have_lease(const struct pl_triggers *triggers)
 {
     const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
 
@@ -289,45 +288,28 @@ static struct pl_operation *take_request(struct pl_triggers *triggers)
     return pl_operation_queue_pop(&triggers->requests);
 }
 
-static struct pl_schedule_entry *hold(struct pl_triggers *triggers, uint32_t trigger_id,
-                                      const struct pl_trigger_source **source)
+int pl_triggers_hold(struct pl_triggers *triggers, uint32_t trigger_id,
+                     const struct pl_trigger_source **source, struct pl_schedule_entry **out)
 {
-    struct pl_schedule_entry *entry;
-
+    if (atomic_load(&triggers->awaits_modules))
+        return PL_EMOVED;
     pthread_mutex_lock(&triggers->lock);
     learn(triggers);
-    entry = pl_schedule_hold(triggers->schedule, trigger_id, source);
+    *out = pl_schedule_hold(triggers->schedule, trigger_id, source);
     pthread_mutex_unlock(&triggers->lock);
-    return entry;
+    return *out != NULL ? 0 : leads(triggers) ? PL_EINUSE : PL_ENOTLEADER;
 }
 
-void pl_triggers_serve_dead_letters(struct pl_triggers *triggers, struct pl_trigger_context *context,
-                                    struct pl_operation *op)
+void pl_triggers_release(struct pl_triggers *triggers, struct pl_schedule_entry *entry)
 {
-    const struct pl_trigger_source *source;
-    const struct pl_trigger *trigger;
-    const struct pl_table *table;
-    struct pl_schedule_entry *entry = NULL;
-    int rc = !holds_lease(triggers)
-                 ? PL_ENOTLEADER
-                 : pl_dead_letters_find_trigger(
-                       op, context->runner.executor->tables(context->runner.executor), &table, &trigger);
-
-    if (rc == 0 && atomic_load(&triggers->awaits_modules))
-        rc = PL_EMOVED; /* it is sent again */
-    if (rc == 0) {
-        entry = hold(triggers, trigger->id, &source);
-        rc = entry != NULL ? 0 : leads(triggers) ? PL_EINUSE : PL_ENOTLEADER;
-    }
-    if (rc == 0)
-        pl_dead_letters_run(context, source, op);
-    else
-        op->reply.rc = rc;
-    context->runner.executor->wait(context->runner.executor); /* releases the snapshot */
     pthread_mutex_lock(&triggers->lock);
-    if (entry != NULL)
-        pl_schedule_release(triggers->schedule, entry);
+    pl_schedule_release(triggers->schedule, entry);
     pthread_mutex_unlock(&triggers->lock);
+}
+
+static void renew_own_script(struct pl_trigger_context *context)
+{
+    context->script = pl_worker_script(pl_container_of(context, struct worker, context)->base);
 }
 
 static void do_request(struct worker *worker, struct pl_operation *op)
@@ -336,7 +318,7 @@ static void do_request(struct worker *worker, struct pl_operation *op)
 
     finish_all(worker); /* a replay may take long, and their lanes would wait for it */
     worker->base->term = 0;
-    pl_triggers_serve_dead_letters(triggers, &worker->context, op);
+    pl_letter_request_serve(triggers, &worker->context, renew_own_script, op);
     pthread_mutex_lock(&triggers->lock);
     triggers->request_runs = false;
     pthread_mutex_unlock(&triggers->lock);
@@ -800,7 +782,7 @@ static void save_positions(struct pl_triggers *triggers)
     struct worker *worker = &triggers->workers[0];
     uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
 
-    if (worker->watch.notified == NULL || !holds_lease(triggers) || !learn(triggers))
+    if (worker->watch.notified == NULL || !pl_triggers_have_lease(triggers) || !learn(triggers))
         return;
     worker->base->term = triggers->term;
     pl_schedule_save(triggers->schedule, &worker->context, now_ns + LAST_SAVE_MS_MAX * PL_MS_NS);

@@ -81,9 +81,15 @@ bool pl_triggers_take_delivery(struct pl_triggers *triggers, const struct pl_wai
 void pl_triggers_run_step(struct pl_triggers *triggers, struct pl_trigger_context *context,
                           const struct pl_schedule_task *task);
 void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_schedule_task *task);
-/** Carry out a REPLAY or PURGE on the calling thread, and fill in its reply. */
-void pl_triggers_serve_dead_letters(struct pl_triggers *triggers, struct pl_trigger_context *context,
-                                    struct pl_operation *op);
+
+/* For letter_request.h. Any thread. */
+
+/** True on a single server too. */
+bool pl_triggers_have_lease(const struct pl_triggers *triggers);
+/** Like pl_schedule_hold(). PL_EMOVED: the modules have yet to be loaded. PL_EINUSE: it is not scheduled. PL_ENOTLEADER. */
+int pl_triggers_hold(struct pl_triggers *triggers, uint32_t trigger_id,
+                     const struct pl_trigger_source **source, struct pl_schedule_entry **out);
+void pl_triggers_release(struct pl_triggers *triggers, struct pl_schedule_entry *entry);
 
 /** pl_schedule_skip_time(), where `time_ns` may be 0. True if no trigger has anything to do now. Any thread. */
 bool pl_triggers_skip_time(struct pl_triggers *triggers, uint64_t time_ns);
