@@ -109,6 +109,9 @@ static int call_function(struct pl_operation *op, struct pl_script *script,
     /* It cannot commit. The shard still looks its token up, and gives the error its message. */
     if (pl_attempt_deadline_ms(op) == PL_DEADLINE_ONLY_ASKS)
         return PL_EDEADLINE;
+    /* Only the shard's clock may refuse a call. If that disagrees, the call comes back and runs. */
+    if (pl_procedure_call_of(op)->skips_run)
+        return PL_ECONFLICT;
     if (pl_call_is_live(op) && eval != NULL)
         timer = pl_live_timer_start(eval->time_ms);
     pl_buf_clear(arguments.buf);
@@ -157,7 +160,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
         begin_run(options.wait);
     rc = call_function(op, script, eval, &db, arguments, &why);
     rc = pl_runner_outcome(runner, rc, &why);
-    /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
+    /* The script has redacted a refusal already. An EVAL could use the redaction to test its guesses of a setting. */
     if (runner->failure != 0 && rc != PL_EREJECTED && rc != PL_EINPROGRESS && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);
     if (rc == 0 && op->asked.token.data == NULL && runner->buffer.count > 0)
@@ -165,6 +168,18 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
     rc = pl_runner_hand_over(runner, op, rc, &why);
     pl_crash_set_context(outer);
     return rc;
+}
+
+bool pl_procedure_has_only_read_once(const struct pl_operation *op, const struct pl_runner *runner)
+{
+    const struct pl_commit *commit = op->plan.commit;
+    struct pl_bytes rest = commit->reads;
+    struct pl_read first;
+
+    if (op->child_count > 0 || commit->failure != 0 || (commit->wait != NULL && commit->wait->is_wanted) ||
+        pl_call_is_live(op) || runner->has_dry_run || runner->has_unvalidated)
+        return false;
+    return pl_read_set_take(&rest, &first) && rest.len == 0;
 }
 
 /*

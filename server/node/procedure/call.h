@@ -30,6 +30,7 @@ struct pl_procedure_call {
     bool has_wrong_args; /* the caller's mistake, and not the procedure's */
     bool
         is_long; /* a limited run was too short for it (node/worker/limited_run.h), and it has not been woken since */
+    bool skips_run;       /* its deadline has passed, so it only goes to the shard for its reply */
     bool was_slow;        /* its last run on a worker took longer than a limited one may */
     uint64_t work;        /* of the Lua code in its last run (engine/script/sandbox/run_budget.h) */
     uint64_t reloads;     /* as counted before its last run (engine/execute/wait.h) */
@@ -72,6 +73,9 @@ static inline void pl_procedure_watch_client(struct pl_operation *op, bool (*has
  */
 int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
                      struct pl_runner *runner, struct pl_buf *scratch);
+
+/** After a run: true if it has succeeded with a single read of applied data and no write, and its call does not wait. */
+bool pl_procedure_has_only_read_once(const struct pl_operation *op, const struct pl_runner *runner);
 
 /** Copy an encoded value into the reply. Empty bytes mean that there is no result. PL_ENOMEM. */
 int pl_procedure_set_result(struct pl_operation *op, struct pl_bytes encoded);

@@ -699,8 +699,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->unvalidated.text[0] = '\0';
     runner->reads.seed = choose_seed(runner);
     /* A run that fails or waits may still be validated, so every other one is exclusive. */
-    if (options->wants_snapshot && options->conflicts % 2 == 0 &&
-        has_conflicts_on_worker(runner, EXCLUSIVE_AFTER_CONFLICTS))
+    if (options->wants_snapshot && options->conflicts % 2 == 1 && has_conflicts_on_worker(runner, 1))
         pin_snapshot(runner);
     if (executor->run_lock != NULL && runner->pinned_tables == NULL && !is_spread(runner))
         runner->lock_generation =

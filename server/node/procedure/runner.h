@@ -20,7 +20,7 @@
  *
  * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
  * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
- * A call that has only read gets a snapshot instead, and needs no validation if it again writes nothing.
+ * A call that has only read gets a snapshot for its second run, and needs no validation if it again writes nothing.
  * A direct run needs none of this, because all its reads see those writes.
  * With several groups, reads go to their owners, a dry run first fetches its items (fetch.h), and a commit that
  * conflicts again reserves its read set for the next run.

@@ -3,6 +3,7 @@
 
 #include "base/timed_wait.h"
 #include "engine/execute/commit.h"
+#include "model/attempt_deadline.h"
 
 enum {
     /* Charged when a run begins, so that workers which choose at the same moment do not all take one flow. */
@@ -64,7 +65,44 @@ static bool take_from_flow(struct pl_call_scheduler *scheduler, uint32_t length_
     return true;
 }
 
-bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_slot slot,
+static bool ends_before(const struct pl_operation *call, uint64_t time_ms)
+{
+    uint64_t deadline_ms = pl_attempt_deadline_ms(call);
+
+    return deadline_ms != 0 && deadline_ms < time_ms;
+}
+
+/* The last call of a flow is never late, so an average that is too high gets corrected. */
+static bool is_late(const struct pl_call_scheduler *scheduler, const struct pl_call_turn *turn,
+                    uint64_t now_ms)
+{
+    const struct pl_call_queue *queue = &scheduler->queues[turn->class / PL_FLOW_KINDS];
+
+    return (queue->occupied[turn->class % PL_FLOW_KINDS] >> turn->flow & 1) != 0 &&
+           !ends_before(turn->call, now_ms) &&
+           ends_before(turn->call, now_ms + scheduler->usual_run_ns[turn->procedure] / PL_MS_NS);
+}
+
+static bool take_timely(struct pl_call_scheduler *scheduler, uint32_t length_count, uint64_t now_ms,
+                        struct pl_call_turn *out)
+{
+    while (take_from_flow(scheduler, length_count, out)) {
+        if (!is_late(scheduler, out, now_ms))
+            return true;
+        pl_operation_queue_push(&scheduler->late, out->call);
+    }
+    return false;
+}
+
+/* Returns `length`. */
+static uint32_t take_late(struct pl_call_scheduler *scheduler, uint32_t length, struct pl_call_turn *out)
+{
+    out->call = pl_operation_queue_pop(&scheduler->late);
+    out->is_late = true;
+    return length;
+}
+
+bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_slot slot, uint64_t now_ms,
                             struct pl_call_turn *out)
 {
     uint32_t length_count = slot == PL_FREE_SHORT ? 1 : PL_CALL_LENGTHS, length = length_count - 1;
@@ -78,10 +116,15 @@ bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_sl
     out->is_reserved = scheduler->reserved[length].first != NULL;
     if (out->is_reserved)
         out->call = pl_operation_queue_pop(&scheduler->reserved[length]);
-    else if (take_from_flow(scheduler, length_count, out))
+    else if (scheduler->late.first != NULL && ends_before(scheduler->late.first, now_ms))
+        length = take_late(scheduler, PL_CALL_MAY_BE_SHORT, out);
+    else if (take_timely(scheduler, length_count, now_ms, out))
         length = out->class / PL_FLOW_KINDS;
+    else if (scheduler->late.first != NULL && slot != PL_FREE_SHORT)
+        length = take_late(scheduler, PL_CALL_IS_LONG, out);
     else
         return false;
+    out->is_overdue = ends_before(out->call, now_ms);
     out->is_short = slot != PL_FREE_ORDINARY && length == PL_CALL_MAY_BE_SHORT;
     if (out->is_short && !out->is_reserved)
         out->budget_ms = scheduler->medium_runs[out->procedure] < MEDIUM_RUNS_IN_A_ROW ? PL_LIMITED_RUN_MS
@@ -95,13 +138,15 @@ void pl_call_scheduler_charge(struct pl_call_scheduler *scheduler, const struct 
     bool is_short = turn->time_ns <= PL_LIMITED_RUN_MS * PL_MS_NS;
     uint64_t charged_ns = is_short ? turn->time_ns : PL_LIMITED_RUN_MS * PL_MS_NS;
     uint8_t *medium_runs = &scheduler->medium_runs[turn->procedure];
+    uint64_t *usual_ns = &scheduler->usual_run_ns[turn->procedure];
 
-    if (turn->is_reserved)
+    if (turn->is_reserved || turn->is_late || turn->is_overdue)
         return;
     scheduler->classes.used_ns[turn->class] += charged_ns;
     scheduler->flows[turn->class].used_ns[turn->flow] += charged_ns;
     if (turn->is_abandoned)
         return;
+    *usual_ns = *usual_ns == 0 ? turn->time_ns : (3 * *usual_ns + turn->time_ns) / 4;
     /* A limited run that has waited for other groups may take longer, and still fit. */
     if (is_short || turn->budget_ms != 0 || turn->time_ns >= MEDIUM_RUN_MS_MAX * PL_MS_NS)
         *medium_runs = 0;

@@ -16,6 +16,10 @@
  *
  * Calls with a reservation go before all others and get no budget, because other writers wait for them.
  *
+ * A call is *late* if its deadline (model/attempt_deadline.h) is nearer than its procedure's usual run. It lets the others of its flow
+ * pass, or under overload every call would begin just in time and end too late. It runs when nothing else waits. Once its deadline has
+ * passed it is *overdue*, and needs no run. It must not be refused any earlier, because an earlier attempt could then still commit.
+ *
  * Zeroes are an empty scheduler. Its owner does the locking.
  */
 enum { PL_LIMITED_RUN_MS = 50 };
@@ -35,6 +39,8 @@ struct pl_call_scheduler {
     uint32_t count; /* of all calls */
     struct pl_operation_queue reserved[PL_CALL_LENGTHS];
     struct pl_call_queue queues[PL_CALL_LENGTHS];
+    struct pl_operation_queue late;
+    uint64_t usual_run_ns[PL_FLOWS_OF_KIND]; /* by procedure: a moving average */
     struct pl_time_shares classes, flows[PL_CALL_CLASSES];
     /* By procedure: so many runs in a row were too long for the short thread, but took less than a second. */
     uint8_t medium_runs[PL_FLOWS_OF_KIND];
@@ -46,6 +52,7 @@ struct pl_call_turn {
     uint32_t budget_ms; /* 0: the run is not limited */
     bool is_short;      /* it takes a short slot */
     bool is_reserved;
+    bool is_late, is_overdue;
     uint32_t class, flow, procedure;
 
     uint64_t time_ns;
@@ -58,8 +65,8 @@ void pl_call_scheduler_push(struct pl_call_scheduler *scheduler, struct pl_opera
 /** True if there is a call for a short slot. */
 bool pl_call_scheduler_has_short(const struct pl_call_scheduler *scheduler);
 
-/** False: there is no call for such a slot. */
-bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_slot slot,
+/** `now_ms` is the time for deadlines. False: there is no call for such a slot. */
+bool pl_call_scheduler_take(struct pl_call_scheduler *scheduler, enum pl_free_slot slot, uint64_t now_ms,
                             struct pl_call_turn *out);
 
 /** The run is over. Its call is not looked at, so it may be gone. */

@@ -2,6 +2,7 @@
 #include "node/worker/procedures.h"
 
 #include "base/timed_wait.h"
+#include "base/trusted_clock.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
 #include "node/procedure/live_read.h"
@@ -29,6 +30,9 @@ struct worker {
     struct pl_buf scratch;
     struct pl_call_turn turn;
     struct pl_limited_run limited;
+    /* When the run began. */
+    uint64_t term;
+    bool was_spread;
 };
 
 struct pl_procedures {
@@ -199,7 +203,8 @@ static int run_function(struct worker *worker, struct pl_operation *op, struct p
 static int scout_or_run(struct worker *worker, struct pl_operation *op)
 {
     struct pl_script *script = pl_worker_script(worker->base);
-    bool scouts = pl_prefetch_begin(&worker->prefetch, pl_worker_is_spread(worker->base) ? op : NULL);
+    bool may_scout = pl_worker_is_spread(worker->base) && !pl_procedure_call_of(op)->skips_run;
+    bool scouts = pl_prefetch_begin(&worker->prefetch, may_scout ? op : NULL);
 
     if (worker->base->has_failed_to_load)
         return pl_operation_refuse(op, PL_EOVERLOAD, "a worker could not load the Lua modules: see the log");
@@ -242,11 +247,32 @@ static void move_to_long_queue(struct worker *worker, struct pl_operation *op)
     pthread_mutex_unlock(&procedures->lock);
 }
 
+/* 0 on a follower and on a single server. */
+static uint64_t lead_term(const struct pl_procedures *procedures)
+{
+    const struct pl_lease *lease = procedures->pool.options.attachments->replica->lease;
+
+    return lease == NULL ? 0 : pl_lease_term(lease);
+}
+
+/* Such a call is as true as a consistent read, whatever was written afterwards. */
+static bool has_read_one_moment(const struct worker *worker, const struct pl_operation *op)
+{
+    const struct pl_workers_options *options = &worker->procedures->pool.options;
+    const struct pl_lease *lease = options->attachments->replica->lease;
+
+    return pl_procedure_has_only_read_once(op, &worker->runner) && !worker->was_spread &&
+           !pl_worker_is_spread(worker->base) &&
+           (lease == NULL || pl_lease_holds(lease, worker->term, &options->clock));
+}
+
 static void hand_over(struct worker *worker, struct pl_operation *op, int rc)
 {
     struct pl_procedures *procedures = worker->procedures;
 
-    if (rc == 0 && procedures->direct != NULL)
+    if (rc == 0 && has_read_one_moment(worker, op))
+        op->plan.commit->reads.len = 0;
+    if (rc == 0 && procedures->direct != NULL && !pl_procedure_call_of(op)->skips_run)
         pl_direct_note_run(procedures->direct, &worker->runner, op);
     if (rc == 0)
         rc = check_serving(procedures); /* a stop looks like a time-out to the function */
@@ -284,6 +310,9 @@ static void run(struct worker *worker)
     int rc = atomic_load(&procedures->awaits_modules) ? PL_ENOTLEADER : check_serving(procedures);
 
     worker->base->executor.suspended_ns = 0;
+    worker->term = lead_term(procedures);
+    worker->was_spread = pl_worker_is_spread(worker->base);
+    call->skips_run = turn->is_overdue && !call->skips_run;
     if (rc == 0 && began_ns > call->deadline_ns)
         rc = pl_operation_refuse(turn->call, PL_EOVERLOAD,
                                  "no worker was free to run the procedure for %d seconds",
@@ -352,6 +381,12 @@ static void slot_lent(struct pl_run_slots *slots)
     signal_if_any(wake_another(pl_container_of(slots, struct pl_procedures, slots)));
 }
 
+static uint64_t deadline_time_ms(const struct pl_workers_options *options)
+{
+    return (uint64_t)(options->trust != NULL ? pl_trusted_clock_deadline_time_ms(options->trust)
+                                             : pl_clock_wall_ms(&options->clock));
+}
+
 /* With `is_alone` it takes any call, because there is no other worker, or the others may have ended. Under the lock. */
 static bool take_turn(struct worker *worker, bool is_alone)
 {
@@ -367,7 +402,9 @@ static bool take_turn(struct worker *worker, bool is_alone)
                : pl_run_slots_are_borrowed(slots)              ? PL_FREE_BORROWED
                                                                : PL_FREE_ORDINARY;
     }
-    if (!pl_call_scheduler_take(&procedures->scheduler, slot, &worker->turn))
+    if (procedures->scheduler.count == 0 ||
+        !pl_call_scheduler_take(&procedures->scheduler, slot, deadline_time_ms(&procedures->pool.options),
+                                &worker->turn))
         return false;
     worker->base->slot = worker->turn.is_short ? PL_SLOT_SHORT : PL_SLOT_ORDINARY;
     worker->base->runner = &worker->runner;

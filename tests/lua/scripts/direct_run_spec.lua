@@ -225,7 +225,7 @@ describe("a direct run #threads #direct", function()
     assert.matches('"v":' .. 1 + runs, client:ask 'GET Lines {"id":"a","n":1}')
   end)
 
-  it("is not needed by a long reader, which gets a snapshot after two conflicts", function()
+  it("is not needed by a long reader, which gets a snapshot after one conflict", function()
     start [[db:count("Gate", nil, { unvalidated = true })
       local first, last = db:get("Lines", { id = "a", n = 1 }).v, { id = "a", n = 3 }
       for _ = 1, 2000000 do end
@@ -233,13 +233,13 @@ describe("a direct run #threads #direct", function()
         first + db:query("Lines", last)().v }]]
     local MOVE = '#w TRANSACT [{"update":"Lines","key":{"id":"a","n":1},"set":"ADD v 1"},' ..
       '{"update":"Lines","key":{"id":"a","n":3},"set":"ADD v -1"}]'
-    eventually("a call has had two conflicts", function()
+    eventually("a call has had a conflict", function()
       local before, reply = metric "conflicts", client:ask("#r CALL p\n" .. MOVE)
       while reply:find "^#w OK" do reply = client:ask(MOVE) end
       client:reply()
       assert.are.equal("#r OK [4,4,4]", reply)
-      assert.is_true(metric "conflicts" - before <= 2)
-      return metric "conflicts" - before == 2
+      assert.is_true(metric "conflicts" - before <= 1)
+      return metric "conflicts" - before == 1
     end)
   end)
 
@@ -248,19 +248,21 @@ describe("a direct run #threads #direct", function()
       db:put("Gate", db:get("Lines", { id = "a", n = 1 }))
       for _ = 1, 1000000 do end
       error "boom"]]
-    eventually("a call has had three conflicts", function()
+    eventually("a call has had two conflicts", function()
       local began = os.time()
       local before, reply = metric "conflicts", client:ask "#r CALL p\n#w CALL add"
       while reply:find "^#w OK" do reply = client:ask "#w CALL add" end
       client:reply()
       -- A run loses its priority after 250 ms, so four slow ones may all conflict.
       assert(reply:find "^#r ERR ScriptErrorException .*boom" or os.time() > began, reply)
-      return metric "conflicts" - before >= 3
+      return metric "conflicts" - before >= 2
     end)
   end)
 
   it("lets readers succeed beside plain writes to their rows", function()
-    start 'local sum = 0 for line in db:query("Lines", { id = "a" }) do sum = sum + line.v end return sum'
+    start [[local sum = db:count("Lines", { id = "b" }) -- a single read would never conflict
+      for line in db:query("Lines", { id = "a" }) do sum = sum + line.v end
+      return sum]]
     local MOVE = '#w TRANSACT [{"update":"Lines","key":{"id":"a","n":1},"set":"ADD v 1"},' ..
       '{"update":"Lines","key":{"id":"a","n":3},"set":"ADD v -1"}]\n'
     eventually("a reader has run directly", function()

@@ -4,6 +4,7 @@
 #include "base/timed_wait.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/wait.h"
+#include "model/attempt_deadline.h"
 #include "test.h"
 
 enum { CALLS = 2000 };
@@ -57,7 +58,7 @@ static uint32_t count_slow_runs_before(const struct pl_operation *wanted, uint64
     struct pl_call_turn turn;
     uint32_t count = 0;
 
-    while (pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn)) {
+    while (pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, 0, &turn)) {
         turn.time_ns = is_named(turn.call, "slow") ? slow_ms * PL_MS_NS : PL_MS_NS / 10;
         pl_call_scheduler_charge(&scheduler, &turn);
         if (turn.call == wanted)
@@ -74,14 +75,14 @@ static void the_short_thread_gets_a_budget_and_no_long_call(void)
     begin();
     push("a", 0, 1, PL_CALL_IS_LONG);
     CHECK(!pl_call_scheduler_has_short(&scheduler) &&
-          !pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn));
+          !pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, 0, &turn));
     push("b", 0, 1, PL_CALL_MAY_BE_SHORT);
     CHECK(pl_call_scheduler_has_short(&scheduler) &&
-          pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn));
+          pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, 0, &turn));
     CHECK(is_named(turn.call, "b") && turn.budget_ms == PL_LIMITED_RUN_MS);
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn) && is_named(turn.call, "a") &&
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, 0, &turn) && is_named(turn.call, "a") &&
           turn.budget_ms == 0);
-    CHECK(scheduler.count == 0 && !pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn));
+    CHECK(scheduler.count == 0 && !pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, 0, &turn));
 }
 
 static void a_borrowed_slot_limits_only_calls_that_may_be_short(void)
@@ -90,10 +91,10 @@ static void a_borrowed_slot_limits_only_calls_that_may_be_short(void)
 
     begin();
     push("a", 0, 1, PL_CALL_MAY_BE_SHORT);
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_BORROWED, &turn) && turn.is_short &&
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_BORROWED, 0, &turn) && turn.is_short &&
           turn.budget_ms == PL_LIMITED_RUN_MS);
     push("a", 0, 1, PL_CALL_IS_LONG);
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_BORROWED, &turn) && !turn.is_short &&
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_BORROWED, 0, &turn) && !turn.is_short &&
           turn.budget_ms == 0);
 }
 
@@ -109,10 +110,10 @@ static void a_call_with_a_reservation_goes_first_and_is_never_limited(void)
         call->plan.commit->history.reservation.term = 1;
         pl_call_scheduler_push(&scheduler, call, (enum pl_call_length)length);
     }
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn) && is_named(turn.call, "short") &&
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, 0, &turn) && is_named(turn.call, "short") &&
           turn.budget_ms == 0);
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn) && is_named(turn.call, "plain"));
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn) && is_named(turn.call, "long"));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, 0, &turn) && is_named(turn.call, "plain"));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, 0, &turn) && is_named(turn.call, "long"));
 }
 
 static void procedures_share_the_time_and_not_the_number_of_runs(void)
@@ -164,13 +165,13 @@ static uint32_t run_after_abandonment(uint64_t time_ms)
     uint32_t budget_ms;
 
     push("p", 0, 1, PL_CALL_MAY_BE_SHORT);
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, &turn));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_SHORT, 0, &turn));
     budget_ms = turn.budget_ms;
     turn.is_abandoned = true;
     turn.time_ns = budget_ms * PL_MS_NS;
     pl_call_scheduler_charge(&scheduler, &turn);
     pl_call_scheduler_push(&scheduler, turn.call, PL_CALL_IS_LONG);
-    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, &turn));
+    CHECK(pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, 0, &turn));
     turn.time_ns = time_ms * PL_MS_NS;
     pl_call_scheduler_charge(&scheduler, &turn);
     return budget_ms;
@@ -187,6 +188,64 @@ static void the_budget_shrinks_only_while_abandoned_runs_would_waste_much(void)
     CHECK(run_after_abandonment(100) == PL_LIMITED_RUN_MS);
 }
 
+static struct pl_operation *push_until(uint64_t deadline_ms)
+{
+    struct pl_operation *call = push("slow", 0, 1, PL_CALL_IS_LONG);
+
+    call->asked.token = pl_str("token");
+    call->asked.call.deadline_ms = deadline_ms;
+    return call;
+}
+
+/* A run takes 100 ms. */
+static struct pl_call_turn take_at(uint64_t now_ms)
+{
+    struct pl_call_turn turn = { 0 };
+
+    (void)pl_call_scheduler_take(&scheduler, PL_FREE_ORDINARY, now_ms, &turn);
+    turn.time_ns = turn.is_overdue ? 0 : 100 * PL_MS_NS;
+    pl_call_scheduler_charge(&scheduler, &turn);
+    return turn;
+}
+
+static void a_late_call_lets_others_pass_and_is_overdue_only_after_its_deadline(void)
+{
+    struct pl_operation *first, *second, *timely;
+    struct pl_call_turn turn;
+
+    begin();
+    push_until(5000);
+    CHECK(!take_at(1000).is_overdue);
+    first = push_until(1050);
+    second = push_until(1070);
+    timely = push_until(5000);
+    CHECK(take_at(1000).call == timely);
+    timely = push_until(5000);
+    turn = take_at(1060);
+    CHECK(turn.call == first && turn.is_overdue);
+    CHECK(take_at(1060).call == timely);
+    turn = take_at(1070);
+    CHECK(turn.call == second && !turn.is_overdue && scheduler.count == 0);
+}
+
+/* A call arrives every 50 ms, and has a second. */
+static void under_overload_the_calls_that_run_end_in_time(void)
+{
+    uint64_t now_ms = 1000, arrival_ms = now_ms;
+
+    begin();
+    while (used < 500) {
+        struct pl_call_turn turn;
+
+        for (; arrival_ms <= now_ms; arrival_ms += 50)
+            push_until(arrival_ms + 1000);
+        turn = take_at(now_ms);
+        now_ms += turn.time_ns / PL_MS_NS;
+        CHECK(turn.is_overdue || now_ms <= pl_attempt_deadline_ms(turn.call));
+    }
+    CHECK(scheduler.count < 30);
+}
+
 int main(void)
 {
     RUN(the_short_thread_gets_a_budget_and_no_long_call);
@@ -198,5 +257,7 @@ int main(void)
     RUN(neither_queue_starves_the_other);
     RUN(a_flow_saves_nothing_up_while_it_is_empty);
     RUN(the_budget_shrinks_only_while_abandoned_runs_would_waste_much);
+    RUN(a_late_call_lets_others_pass_and_is_overdue_only_after_its_deadline);
+    RUN(under_overload_the_calls_that_run_end_in_time);
     return test_summary();
 }
