@@ -13,7 +13,13 @@ struct pl_index_preview {
     /** Called on the shard's thread for each entry, which is good during the call. A failure ends the preview. */
     int (*take)(void *state, struct pl_item entry, struct pl_item item);
     void *state;
-    bool is_rekeyed; /* out: an unfinished migration was seen to change this index's keys */
+    /*
+     * Without `take`, `items` are stored entries of the index, whose items this group owns. The shard checks as many as it can in one
+     * slice (migrate.h), and stops at the first one that the unfinished migrations may change.
+     */
+    uint32_t unchanged_count; /* out */
+    bool has_found_change;    /* out */
+    bool is_rekeyed;          /* out: an unfinished migration was seen to change this index's keys */
 };
 
 /**

@@ -20,7 +20,7 @@
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
-enum { KEY_BYTES_SHOWN = 300 };
+enum { KEY_BYTES_SHOWN = 300, SLICE_MS = 10 };
 
 int pl_migrate_find_pending(const struct pl_write_view *view, const struct pl_table *table,
                             const struct pl_place *place, uint32_t *out)
@@ -55,6 +55,7 @@ struct run {
     struct pl_reason *why;
     bool is_pending;
     struct pl_migration_trial *trial; /* usually NULL */
+    bool only_foresees;               /* the trial wants the new item, and not the checks of its write */
 };
 
 static int reject(struct run *run, const char *cause)
@@ -228,6 +229,8 @@ static int run_functions(struct run *run, uint32_t first)
     }
     if (rc != 0 || pl_bytes_equal(put->asked.item.bytes, run->old.bytes))
         return rc != 0 ? rc : note_result(run, run->old);
+    if (run->only_foresees && put->asked.actor == PL_ACTOR_RAW_MIGRATION)
+        return note_result(run, put->asked.item);
     rc = pl_evaluate(run->writer->evaluator, put, run->table, run->script);
     if (rc == PL_ESCRIPT || rc == PL_EINVALID || rc == PL_EREJECTED || rc == PL_ECOLLECTION)
         return reject_for_error(run, pl_reply_sentence(&put->reply), &run->writer->evaluator->why);
@@ -236,7 +239,8 @@ static int run_functions(struct run *run, uint32_t first)
     if (pl_unique_is_locked(run->writer->locks, run->place) &&
         pl_unique_is_in(pl_buf_view(&run->writer->evaluator->change)))
         return PL_ECONFLICT;
-    note_change(run);
+    if (!run->only_foresees)
+        note_change(run);
     return note_result(run, put->reply.item);
 }
 
@@ -433,22 +437,77 @@ bool pl_migrate_changes_keys(struct pl_writer *writer, const struct pl_table *ta
     return (atomic_load(&noted->rekeyed_indexes) >> position & 1) != 0;
 }
 
+/* A trial must not draw sequence numbers or count items. */
+static int copy_for_trial(const struct pl_table *table, struct pl_table **out)
+{
+    int rc = pl_table_copy(table, out);
+
+    if (rc == 0)
+        (*out)->stream_id = (*out)->history.id = (*out)->collection_id = 0;
+    return rc;
+}
+
 int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial)
 {
     const struct pl_logger *logger = writer->evaluator->logger;
     struct pl_table *copy;
-    int rc = pl_table_copy(table, &copy);
+    int rc = copy_for_trial(table, &copy);
 
     if (rc != 0)
         return rc;
-    /* A trial must not draw sequence numbers, count items or log. */
-    copy->stream_id = copy->history.id = copy->collection_id = 0;
     writer->evaluator->logger = NULL;
     rc = take_sample(writer, copy, trial);
     writer->evaluator->logger = logger;
     trial->rekeyed_indexes = atomic_load(&copy->rekeyed_indexes);
     pl_table_unref(copy);
     return rc == PL_EREJECTED ? 0 : rc;
+}
+
+static int foresee_item(struct pl_writer *writer, const struct pl_table *table, struct pl_item key,
+                        struct pl_migration_trial *trial)
+{
+    struct pl_operation get;
+    struct pl_reason why;
+    struct run run = { .writer = writer,
+                       .table = table,
+                       .place = &get.plan.place,
+                       .why = &why,
+                       .trial = trial,
+                       .only_foresees = true };
+    int rc;
+
+    pl_arena_reset(&writer->evaluator->arena);
+    pl_operation_init(&get, PL_OP_GET);
+    rc = pl_prepare_place(&get, table, key, writer->partition_count);
+    if (rc == 0)
+        rc = evaluate(&run);
+    if (rc == 0)
+        rc = pl_place_get(run.place, writer->view, &run.old);
+    if (rc == 0)
+        rc = note_result(&run, run.old);
+    pl_operation_deinit(&get);
+    return rc == 1 ? 0 : rc;
+}
+
+int pl_migrate_foresee(struct pl_writer *writer, const struct pl_table *table, const struct pl_item *keys,
+                       uint32_t count, struct pl_migration_trial *trial)
+{
+    const struct pl_logger *logger = writer->evaluator->logger;
+    uint64_t began_ns = pl_clock_monotonic_ns(writer->clock);
+    struct pl_table *copy;
+    int rc = copy_for_trial(table, &copy);
+
+    if (rc != 0)
+        return rc;
+    writer->evaluator->logger = NULL;
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        rc = foresee_item(writer, copy, keys[i], trial);
+        if (pl_timed_wait_passed(pl_clock_monotonic_ns(writer->clock), began_ns, SLICE_MS))
+            break;
+    }
+    writer->evaluator->logger = logger;
+    pl_table_unref(copy);
+    return rc;
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------- */
@@ -507,7 +566,7 @@ static int migrate_record(struct pl_writer *writer, const struct pl_table *table
     return rc;
 }
 
-enum { SLICE_MS = 10, SLICE_IS_SPENT = 1 };
+enum { SLICE_IS_SPENT = 1 };
 
 struct slice {
     uint64_t began_ns;

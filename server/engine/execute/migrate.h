@@ -92,4 +92,11 @@ struct pl_migration_trial {
  */
 int pl_migrate_try(struct pl_writer *writer, const struct pl_table *table, struct pl_migration_trial *trial);
 
+/**
+ * Let `trial->visit` see the stored items that have these keys, as they will be after the migrations, and store nothing. It stops
+ * early when a slice's time is over. Any failure ends it, and so does an absent item, with PL_ENOTFOUND.
+ */
+int pl_migrate_foresee(struct pl_writer *writer, const struct pl_table *table, const struct pl_item *keys,
+                       uint32_t count, struct pl_migration_trial *trial);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/timed_wait.h"
 #include "engine/execute/commit.h"
+#include "engine/execute/index_preview.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/prepare.h"
 #include "node/procedure/fetch.h"
@@ -381,6 +382,66 @@ static int replace_rows(struct pl_result_page *page)
     return rc;
 }
 
+/* The shard is about to read these items, and must not wait for the disk. */
+static int load_items_of(struct pl_result_page *page, const struct pl_item *entries, uint32_t count)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        struct pl_operation get;
+
+        pl_operation_init(&get, PL_OP_GET);
+        rc = pl_prepare_place(&get, page->parsed.plan.table, entries[i], page->executor->partition_count);
+        if (rc == 0)
+            rc = pl_executor_load_items(page->executor, &get);
+        pl_operation_deinit(&get);
+    }
+    return rc;
+}
+
+/* Returns how many of the first entries stay as they are. 0: one of them may change. */
+static uint32_t count_unchanged(struct pl_result_page *page, const struct pl_item *entries, uint32_t count)
+{
+    struct pl_index_preview preview = { .table_id = page->parsed.plan.table->id,
+                                        .index_id = page->parsed.plan.index->id,
+                                        .items = entries,
+                                        .item_count = count };
+    struct pl_commit commit = { .preview = &preview };
+    uint64_t began_ns = pl_clock_monotonic_ns(&page->executor->clock);
+    struct pl_operation op;
+    int rc;
+
+    pl_operation_init(&op, PL_OP_DRY_RUN);
+    op.plan.commit = &commit;
+    rc = pl_executor_run(page->executor, &op);
+    pl_operation_deinit(&op);
+    note_wait(page->executor, began_ns, true);
+    return rc != 0 || preview.has_found_change ? 0 : preview.unchanged_count;
+}
+
+/* A page that the migration leaves alone need not wait until its items are written. Only their own shard can tell. */
+static int update_rows(struct pl_result_page *page)
+{
+    struct pl_executor *executor = page->executor;
+    struct pl_item *entries;
+    uint32_t count, unchanged;
+    int rc;
+
+    if (page->is_rekeyed || page->request->name == PL_OP_SEARCH || page->parsed.plan.walk.fetches_item ||
+        executor->is_direct || executor->is_spread(executor))
+        return replace_rows(page);
+    rc = pl_result_page_list(page, &entries, &count);
+    if (rc == 0)
+        rc = load_items_of(page, entries, count);
+    for (uint32_t i = 0; rc == 0 && i < count; i += unchanged) {
+        rc = check_patience(executor, page->request);
+        unchanged = rc == 0 ? count_unchanged(page, entries + i, count - i) : 0;
+        if (rc == 0 && unchanged == 0)
+            return replace_rows(page);
+    }
+    return rc;
+}
+
 /* Such a read depends only on keys. */
 static bool only_counts(const struct pl_operation *request)
 {
@@ -409,7 +470,7 @@ static int read_index(struct pl_result_page *page)
     if (rc == 0)
         rc = read_stored(page);
     if (rc == 0 && (page->is_rekeyed || !only_counts(request)))
-        rc = replace_rows(page);
+        rc = update_rows(page);
     return rc == 0 && page->is_rekeyed && !may_miss ? refuse_index(request) : rc;
 }
 

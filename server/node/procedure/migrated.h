@@ -9,8 +9,8 @@
  * Lua functions read the new shape of a table that is being migrated. A shard migrates what is in the read set of a commit
  * (engine/execute/migrate.h), so before a function's read, a commit without writes is sent for the items that it will read.
  *
- * A page of an index is read first, and then made again from its migrated items (page.h). That cannot find an item whose entry
- * will only move onto the page. So a validated query of a local index migrates its whole partition key instead, and once the
+ * A page of an index is read first, and then made again from its migrated items (page.h), unless a trial shows that
+ * its entries stay the same. That cannot find an item whose entry will only move onto the page. So a validated query of a local index migrates its whole partition key instead, and once the
  * migration is known to change an index's keys, only unvalidated reads and such queries of few items are answered.
  *
  * Such a commit is repeated slice by slice. Those waits do not count against the function's time limit, but against the executor's

@@ -64,6 +64,9 @@ int pl_result_page_add_and_locate(struct pl_result_page *page, const struct pl_i
 /** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
 int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);
 
+/** The entries on the page of a query or scan. The list lives as long as the page. PL_ENOMEM. */
+int pl_result_page_list(struct pl_result_page *page, struct pl_item **entries, uint32_t *count);
+
 /** Add the rows that these items have on the page. They are copied. For an index this waits for the shard, even without items. */
 int pl_result_page_add(struct pl_result_page *page, const struct pl_item *items, uint32_t count);
 

@@ -217,6 +217,19 @@ static int take_rows(struct pl_result_page *page, struct pl_item **rows, uint32_
     return 0;
 }
 
+int pl_result_page_list(struct pl_result_page *page, struct pl_item **entries, uint32_t *count)
+{
+    size_t all_count;
+    const struct row *all = rows_of(page, &all_count);
+
+    *entries = pl_arena_zalloc(&page->parsed.arena, all_count + 1, sizeof **entries);
+    if (*entries == NULL)
+        return PL_ENOMEM;
+    for (*count = 0; *count < all_count; ++*count)
+        (*entries)[*count] = all[*count].read.entry;
+    return 0;
+}
+
 /* ---- the stored page ---------------------------------------------------------------------------------- */
 
 static int pass_on(struct pl_operation *op, struct pl_item item)

@@ -88,6 +88,19 @@ for _, kind in ipairs(deployments.KINDS) do
       for k, n in ipairs(all) do assert.are.equal(2 * k, n) end
     end)
 
+    it("a function reads entries that the migration leaves alone without writing their items", function()
+      local indexes = [[indexes = { Sparse = { partition_key = "M:N", project = function(item)
+        return item.Tag and { M = item.Tag, N = item.K == 150 and item.N or item.K }
+      end } },]]
+      create("Left", 200, indexes)
+      stop_at("Left", 0, indexes)
+      scratch.same({ 3, 103 }, assert(read("Left/Sparse", { M = 3 })))
+      if kind ~= "ring" then assert.are.equal(103, db:get("Left", { P = "a", K = 103 }).N) end
+      local changed = assert(read("Left/Sparse", { M = 50 }))
+      table.sort(changed)
+      scratch.same({ 50, 300 }, changed)
+    end)
+
     it("a function gets each of an item's several entries in the new shape", function()
       local indexes = [[indexes = { Both = { partition_key = "M:N", project = function(item)
         return item.Tag and { { M = item.Tag, N = item.N }, { M = item.Tag + 100, N = -item.N } }
