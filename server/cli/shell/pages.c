@@ -37,6 +37,15 @@ bool pl_pages_are_all_wanted(const struct pl_line *line)
            find_clause(clauses, pl_clauses[PL_CLAUSE_LIMIT].word) == clauses.data + clauses.len;
 }
 
+bool pl_pages_are_only_counted(const struct pl_line *line)
+{
+    struct pl_bytes clauses = clauses_of(line);
+
+    return line->verb == &pl_verbs[PL_VERB_COUNT] ||
+           ((line->verb->clauses & UINT32_C(1) << PL_CLAUSE_COUNT) != 0 &&
+            find_clause(clauses, pl_clauses[PL_CLAUSE_COUNT].word) != clauses.data + clauses.len);
+}
+
 /* The text behind the clause AFTER {key} at `at`. */
 static const char *skip_after(const char *at, const char *end)
 {

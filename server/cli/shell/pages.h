@@ -15,6 +15,9 @@
 /** True for a read without LIMIT: then all pages are wanted. */
 bool pl_pages_are_all_wanted(const struct pl_line *line);
 
+/** True if the request asks for the number of rows, and not for the rows. */
+bool pl_pages_are_only_counted(const struct pl_line *line);
+
 /** Append the request for the page behind the key `next`. `line` is the request for any page of the same read. */
 void pl_pages_ask(struct pl_buf *out, const struct pl_line *line, struct pl_bytes next);
 

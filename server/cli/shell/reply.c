@@ -121,15 +121,18 @@ static void take_for_program(const struct pl_shell_reply *reply, const struct pl
     }
 }
 
-/* A program gets the rows. When there are none, it gets the END. */
+/* A program gets the rows. Without any it gets the END, unless that only says that there are none. */
 static void finish_for_program(struct pl_shell_reply *reply)
 {
     struct pl_bytes end = pl_buf_view(&reply->end);
     struct pl_arena arena = { 0 };
     struct pl_bytes unprocessed = pl_json_member_find(end, "unprocessed", &arena);
+    bool is_empty_list =
+        !reply->only_counts && pl_bytes_equal(pl_json_member_find(end, "count", &arena), pl_str("0"));
 
     if (reply->row_count == 0) {
-        print_line(end, stdout);
+        fflush(stdout);
+        print_line(end, is_empty_list ? stderr : stdout);
     } else {
         note("there is more: AFTER", pl_json_member_find(end, "next", &arena));
         note("left out:", unprocessed);

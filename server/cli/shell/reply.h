@@ -16,6 +16,7 @@ struct pl_shell_reply {
     const struct pl_verb *verb; /* NULL: there is none */
     const char *place;          /* " (seed.txt:3)" of the statement, or "" */
     bool person;
+    bool only_counts;  /* the END is its result, even if it has counted nothing */
     bool all_pages;    /* pages are asked for until there is none left */
     bool failed;       /* it was an error, or something was left unprocessed */
     struct pl_buf end; /* the sum of all pages so far, without "next" when all pages are wanted */

@@ -290,6 +290,7 @@ static void take_reply(struct pl_session *session)
         .verb = sent.verb,
         .place = place,
         .person = session->person,
+        .only_counts = sent.only_counts,
         .all_pages = sent.text.len > 0,
         .grid = session->columns,
     };
@@ -396,6 +397,7 @@ static void run_once(struct pl_session *session, struct pl_statement *statement)
     }
     if (sent.verb != NULL && pl_pages_are_all_wanted(&line))
         pl_buf_append_bytes(&sent.text, text);
+    sent.only_counts = sent.verb != NULL && pl_pages_are_only_counted(&line);
     if (sent.verb == &pl_verbs[PL_VERB_UPDATE]) {
         pl_buf_append_bytes(&sent.table, pl_lookup_source(&line));
         pl_buf_append_byte(&sent.table, 0);
@@ -408,6 +410,8 @@ static void run_once(struct pl_session *session, struct pl_statement *statement)
         follow(session, line.rest, sent.line);
         return;
     }
+    if (sent.verb == &pl_verbs[PL_VERB_DEADLETTERS]) /* so that a replay ends with the shell */
+        pl_shell_client_reset_at_close(&session->client);
     add_sent(session, &sent);
     if (is_alone(session, &sent))
         take_reply_or_interrupt(session);

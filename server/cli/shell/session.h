@@ -14,6 +14,7 @@ struct pl_sent_statement {
     uint64_t line;              /* where it begins in its source */
     struct pl_buf text;         /* the text of a read whose pages are all wanted, else empty */
     struct pl_buf table;        /* of an UPDATE, with a zero byte after it, for a hint; else empty */
+    bool only_counts;
 };
 
 /**

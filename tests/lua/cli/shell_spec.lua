@@ -275,6 +275,16 @@ describe("a read without LIMIT", function()
     end
   end)
 
+  it("puts nothing into a pipe if there is no row, unless it counts", function()
+    for statement, expected in pairs {
+      ["SCAN Photos FILTER Id > 99"] = "",
+      ["SCAN Photos FILTER Id > 99 COUNT"] = '{"count":0,"scanned":30}\n',
+      ["COUNT Photos FILTER Id > 99"] = '{"count":0,"scanned":30}\n',
+    } do
+      assert.are.equal(expected, (shell(("-c '%s' 2>/dev/null"):format(statement))))
+    end
+  end)
+
   it("adds up what its pages say", function()
     says('{"count":30,"scanned":30}\n', "-c", "SCAN Photos COUNT")
     says('{"count":0,"scanned":30}\n', "-c", "SCAN Photos FILTER Id > 99")
