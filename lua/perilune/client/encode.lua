@@ -130,6 +130,9 @@ function writers.L(writer, list, depth)
     if type(key) ~= "number" or key < 1 or key % 1 ~= 0 then refuse(writer, "a list's keys are 1, 2, 3 and so on") end
     count = count + 1
   end
+  if count > 0 and rawget(list, 1) == nil then
+    refuse(writer, "a map's keys must be strings, so use tostring(key). In a list, fill holes with perilune.null")
+  end
   write(writer, "[", 1)
   for i = 1, count do
     if rawget(list, i) == nil then refuse(writer, "the list has holes: perilune.null stands for nothing") end

@@ -74,7 +74,7 @@ static int run_closure(struct call *call, lua_CFunction body)
                            "a trigger of db:define may run again with what its interrupted run has left in "
                            "the program's variables: assign a cache only when it is complete");
     if (rc == PL_ESCRIPT)
-        pl_diagnostics_log_traceback(program->log, call->what, &program->traceback);
+        pl_diagnostics_log_traceback(program->log, call->what, &program->traceback, call->why);
     return rc != 0 ? rc : call->rc;
 }
 
@@ -101,7 +101,7 @@ static void explain_failure(const struct call *call)
     if (call->routine != NULL || call->batch != NULL)
         name_function(call);
     pl_sentence_name_file(call->why, f->file);
-    pl_diagnostics_log_traceback(f->log, call->what, pl_sandbox_traceback(f->sandbox));
+    pl_diagnostics_log_traceback(f->log, call->what, pl_sandbox_traceback(f->sandbox), call->why);
 }
 
 static int run(struct call *call, lua_CFunction body)

@@ -520,7 +520,7 @@ int pl_script_before_write(struct pl_table_script *table, struct pl_write_contex
     if (rc != 0)
         return rc;
     rc = pl_functions_before_write(&table->functions, context, old, new, arena, buf, out, unchanged, why);
-    return tell(table, "before_write", pl_str(""), rc, why);
+    return redact(table->script, tell(table, "before_write", pl_str(""), rc, why), why);
 }
 
 int pl_script_condition(struct pl_table_script *table, uint32_t i, const struct pl_item *old,
@@ -532,7 +532,8 @@ int pl_script_condition(struct pl_table_script *table, uint32_t i, const struct 
     if (rc != 0)
         return rc;
     rc = pl_functions_condition(&table->functions, i, old, new, args, holds, why);
-    return tell(table, "conditions.", table->module.table->conditions[i], rc, why);
+    return redact(table->script, tell(table, "conditions.", table->module.table->conditions[i], rc, why),
+                  why);
 }
 
 int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *old,
@@ -690,7 +691,7 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
         pl_log_write_held(script->log, &held);
     pl_buf_deinit(&held);
     script->db.callbacks = NULL;
-    return rc;
+    return redact(script, rc, why);
 }
 
 static struct pl_script *copy(const struct pl_script *script, struct pl_script_limits limits,

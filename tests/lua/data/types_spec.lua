@@ -158,6 +158,16 @@ describe("a value", function()
     duplicates(perilune.set { perilune.binary "a", perilune.binary "a" })
   end)
 
+  it("that is cut inside a character, or has numbers as keys, gets advice that fits", function()
+    local text = "Gr\u{fc}\u{20ac}"
+    for _, cut in ipairs { text:sub(1, 3), text:sub(1, 6), text:sub(4), text:sub(1, 3) .. "..." } do
+      assert.matches("cut text with utf8.sub()", select(2, db:put("Things", { P = "p", V = cut })), 1, true)
+      assert.error_matches(function() perilune.json.encode(cut) end, "utf8.sub()", 1, true)
+    end
+    assert.matches("keys must be strings", select(2, db:put("Things", { P = "p", V = { [2026] = 3 } })), 1, true)
+    assert.error_matches(function() perilune.json.encode { [2026] = 3 } end, "keys must be strings", 1, true)
+  end)
+
   it("that is no value is named with its path", function()
     refused(": a function cannot be stored", print)
     refused(".a[2].b: a function cannot be stored", { a = { 1, { b = print } } })

@@ -69,6 +69,18 @@ describe("script settings", function()
     assert.is_nil(perilune.setting "pin")
   end)
 
+  it("are hidden in the message of every refusal, but not in its data", function()
+    scratch.write_scripts(folder, { ["things.lua"] = [[local key = perilune.setting "key"
+      local function refuse() perilune.refuse { code = "wrong", message = "not " .. key, data = { key = key } } end
+      return { table = "Things", partition_key = "P:S", before_write = refuse,
+        procedures = { refuse = refuse, write = function(db) db:put("Things", { P = "a" }) end } }]] })
+    local db = open()
+    for _, result in ipairs { { db:call "refuse" }, { db:call "write" }, { db:put("Things", { P = "a" }) } } do
+      assert.matches("not %*%*%*$", result[2])
+      assert.are.equal(KEY, result[5].data.key)
+    end
+  end)
+
   it("must exist", function()
     os.remove(file)
     assert.error_matches(open, file .. ": No such file", 1, true)

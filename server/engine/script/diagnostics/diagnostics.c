@@ -294,8 +294,12 @@ void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
 }
 
 void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,
-                                  const struct pl_traceback *traceback)
+                                  const struct pl_traceback *traceback, const struct pl_reason *error)
 {
-    if (traceback->calls[0] != '\0')
-        pl_script_log_traceback(log, function, traceback->calls);
+    struct pl_reason both;
+
+    if (traceback->calls[0] == '\0')
+        return;
+    pl_reason_set(&both, 0, "%s: %s", traceback->calls, pl_reason_text(error, PL_ESCRIPT));
+    pl_script_log_traceback(log, function, both.text);
 }

@@ -61,8 +61,8 @@ struct pl_traceback {
  */
 void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out);
 
-/** Log the calls of `traceback`, if it has any. */
+/** Log the calls of `traceback`, if it has any. They come with their error, because that is not logged by itself if the run is repeated. */
 void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,
-                                  const struct pl_traceback *traceback);
+                                  const struct pl_traceback *traceback, const struct pl_reason *error);
 
 #endif

@@ -2,6 +2,7 @@
 #include "engine/script/library/bind_json.h"
 
 #include "engine/script/sandbox/sandbox.h"
+#include "engine/script/values/bind_binary.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_number.h"
@@ -156,7 +157,7 @@ static void check_limits(struct conversion *c, size_t work_bytes)
 static void write_string(struct conversion *c, struct pl_bytes text)
 {
     if (!pl_bytes_is_utf8(text))
-        fail(c, "the string is not UTF-8: bytes need perilune.binary()");
+        fail(c, pl_binary_explain_text(text));
     write_text(c, "\"");
     while (text.len > 0) {
         struct pl_bytes slice = pl_bytes_shortened(text, SLICE_BYTES);
@@ -213,7 +214,9 @@ static void write_array(struct conversion *c)
     write_text(c, "[");
     for (lua_Integer i = 1; i <= count; i++) {
         if (lua_rawgeti(c->L, -1, i) == LUA_TNIL)
-            fail(c, "the list has holes: use perilune.null for a missing element");
+            fail(c, i > 1 ? "the list has holes: use perilune.null for a missing element"
+                          : "a map's keys must be strings, so use tostring(key). In a list, fill holes with "
+                            "perilune.null");
         write_text(c, i > 1 ? "," : "");
         write_child(c, (struct step){ .index = i });
     }

@@ -118,3 +118,32 @@ void pl_bind_binary_open(lua_State *L)
     lua_pushcfunction(L, new_binary);
     lua_setfield(L, -2, "binary");
 }
+
+static bool continues_character(uint8_t byte)
+{
+    return (byte & 0xC0) == 0x80;
+}
+
+/* True if the text begins inside a character, or its first fault is a character that lacks its end. */
+static bool is_cut(const uint8_t *text, size_t len)
+{
+    size_t at = 0, step, needed;
+
+    while (at < len && (step = text[at] < 0x80 ? 1 : pl_utf8_length(text + at, len - at)) > 0)
+        at += step;
+    if (at == len || text[at] < 0xC2 || text[at] > 0xF4)
+        return at == 0 && len > 0 && continues_character(text[0]);
+    needed = text[at] >= 0xF0 ? 4 : text[at] >= 0xE0 ? 3 : 2;
+    for (size_t i = at + 1; i < at + needed; i++)
+        if (i == len || !continues_character(text[i]))
+            return true;
+    return false;
+}
+
+const char *pl_binary_explain_text(struct pl_bytes text)
+{
+    return is_cut((const uint8_t *)text.data, text.len)
+               ? "the string is not UTF-8, because a character is incomplete: cut text with utf8.sub(), and "
+                 "store bytes with perilune.binary()"
+               : "the string is not UTF-8: bytes need perilune.binary()";
+}

@@ -341,7 +341,7 @@ static int check(struct build *build, const struct place *place)
 static int check_text(struct build *build, struct pl_bytes text, const struct place *place)
 {
     if (build->b->rc == PL_EINVALID && !pl_bytes_is_utf8(text))
-        return fail(build, place, PL_EINVALID, "the string is not UTF-8: bytes need perilune.binary()");
+        return fail(build, place, PL_EINVALID, pl_binary_explain_text(text));
     return check(build, place);
 }
 
@@ -428,6 +428,19 @@ static int build_userdata(struct build *build, int index, const struct place *pl
     return check(build, place);
 }
 
+/* Without a first element, it was probably meant as a map. */
+static int fail_for_holes(struct build *build, int index, const struct place *place)
+{
+    bool has_first = lua_rawgeti(build->L, index, 1) != LUA_TNIL;
+
+    lua_pop(build->L, 1);
+    return fail(
+        build, place, PL_EINVALID,
+        has_first
+            ? "the list has holes: perilune.null stands for nothing"
+            : "a map's keys must be strings, so use tostring(key). In a list, fill holes with perilune.null");
+}
+
 /* All keys must be 1..count: other keys would be lost silently. */
 static int check_list_keys(struct build *build, int index, lua_Integer count, const struct place *place)
 {
@@ -444,12 +457,12 @@ static int check_list_keys(struct build *build, int index, lua_Integer count, co
         else if (!lua_isinteger(L, -1) || lua_tointeger(L, -1) < 1)
             rc = fail(build, place, PL_EINVALID, "a list's keys are 1, 2, 3 and so on");
         else if (lua_tointeger(L, -1) > count)
-            rc = fail(build, place, PL_EINVALID, "the list has holes: perilune.null stands for nothing");
+            rc = fail_for_holes(build, index, place);
     }
     if (rc != 0)
         lua_pop(L, 1);
     else if (seen != count)
-        rc = fail(build, place, PL_EINVALID, "the list has holes: perilune.null stands for nothing");
+        rc = fail_for_holes(build, index, place);
     return rc;
 }
 
