@@ -12,7 +12,7 @@ local SHARE = 0.9           -- the rest of an attempt's time is for the reply
 local AHEAD_MS_MAX = 840000 -- the server allows 15 minutes
 local SPAN_MS = 540000      -- a token outlives its deadline by ten minutes
 local CLOCK_RATE = 0.999    -- the database's clock may be slower than ours
-local READING_LIFE_MS, DOUBT_LIFE_MS, PAUSE_MS, MARGIN_MS = 600000, 600000, 10000, 30
+local READING_LIFE_MS, DOUBT_LIFE_MS, MARGIN_MS = 600000, 600000, 30
 local DOUBTS_MAX = 10000
 
 ---The database's time, as a reply has last shown it. Empty: none has.
@@ -30,23 +30,6 @@ local DOUBTS_MAX = 10000
 ---@type table<string, perilune.doubt>, table<string, perilune.doubt>, integer
 local doubts, older_doubts, doubt_count = {}, {}, 0
 
----From when on each address gets deadlines.
----@type table<string, number>
-local sent_from_ms = {}
-
----@param address perilune.address
----@param version any from the reply to HELLO
-function deadlines.note_version(address, version)
-  local knows_clause = type(version) == "string" and not version:find "^0%.[0-5]%."
-  sent_from_ms[address.text] = knows_clause and (sent_from_ms[address.text] or 0) or nil
-end
-
----@param address perilune.address
-local function are_known_at(address)
-  local from_ms = sent_from_ms[address.text]
-  return from_ms and from_ms <= transport.now_ms()
-end
-
 ---An estimate that is rather early than late.
 ---@param clock perilune.database_clock
 ---@return number? now_ms
@@ -59,10 +42,9 @@ end
 
 ---Whether the next request with a token must first learn the database's time. No request may be sent behind that one.
 ---@param clock perilune.database_clock
----@param address perilune.address
 ---@return boolean
-function deadlines.need_reading(clock, address)
-  return are_known_at(address) and not select(2, estimate(clock)) or false
+function deadlines.need_reading(clock)
+  return not select(2, estimate(clock))
 end
 
 ---Gives a request the doubt that an earlier one with its token has left.
@@ -107,10 +89,10 @@ end
 ---@param connection perilune.connection
 ---@param request perilune.request
 ---@param is_last boolean of the requests that are sent together. Only that one can be repeated in any case
----@return string clause which is empty if the server would not accept it
+---@return string clause which is empty without a token
 function deadlines.clause(connection, request, is_last)
   request.deadline_ms = nil
-  if not request.token or not are_known_at(connection.address) then return "" end
+  if not request.token then return "" end
   local now_ms, is_recent = estimate(connection.clock)
   if request.only_asks or (is_last and not is_recent) then
     request.deadline_ms = EXPIRED
@@ -125,7 +107,7 @@ end
 ---@param request perilune.request
 ---@param may_have_run boolean
 function deadlines.note_outcome(connection, request, may_have_run)
-  local clock, address = connection.clock, connection.address
+  local clock = connection.clock
   local message, code, doubt = request.outcome[2], request.outcome[3], request.doubt
   local time_ms = code == deadlines.MISSED and tonumber(message:match "the database's time is (%d+)$")
   if may_have_run and request.deadline_ms ~= EXPIRED then
@@ -133,9 +115,6 @@ function deadlines.note_outcome(connection, request, may_have_run)
   elseif time_ms then
     clock.time_ms, clock.read_at_ms = time_ms, transport.now_ms()
     if not doubt or (time_ms > doubt.latest_ms and time_ms <= doubt.first_ms + SPAN_MS) then resolve_doubt(request) end
-  elseif code == "SerializationException" and message:find "^%u+ expected .*, found 'DEADLINE'" then
-    -- A balancer has led to an older release. Nothing was done, so it gets the code after which it is sent again.
-    sent_from_ms[address.text], request.outcome[3] = transport.now_ms() + PAUSE_MS, "NotLeaderException"
   elseif doubt and not code then
     resolve_doubt(request)
   end

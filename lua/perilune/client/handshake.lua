@@ -1,8 +1,6 @@
 --- The first requests on a new connection. They ask for the database's identity, and prove that the client has a key.
-local deadlines = require "perilune.client.deadlines"
 local decode = require "perilune.client.decode"
 local failure = require "perilune.client.failure"
-local refusal = require "perilune.client.refusal"
 local values = require "perilune.values"
 
 local handshake = {}
@@ -34,8 +32,6 @@ end
 function handshake.hello(connection)
   local identity, problem, object = ask(connection, "HELLO 2", "database")
   if not object then return nil, problem end
-  refusal.note_version(connection.address, object.version)
-  deadlines.note_version(connection.address, object.version)
   return identity, nil, type(object.instance) == "string" and object.instance or nil,
     type(object.founded_from) == "string" and object.founded_from or nil
 end

@@ -30,35 +30,21 @@ local function comparison(value)
   return format, (debug.getuservalue(value, 1)), (debug.getuservalue(value, 2))
 end
 
----In a request with placeholders, an older server rejects reserved words such as Status. The program's own expressions
--- must not be affected by placeholders that it did not ask for.
 ---@param where table
----@param options table
-local function should_avoid_placeholders(where, options)
-  if options.names or options.values or not (options.filter or type(options.project) == "string") then return false end
-  for attribute in next, where do
-    if type(attribute) ~= "string" or not syntax.is_plain_attribute(attribute) then return false end
-  end
-  return true
-end
-
----@param where table
----@param options table
 ---@param placeholders perilune.placeholders
 ---@return string
-local function from_table(where, options, placeholders)
-  local is_inline, parts, count = should_avoid_placeholders(where, options), {}, 0
+local function from_table(where, placeholders)
+  local parts, count = {}, 0
   local function placeholder(sign, json)
     count = count + 1
     return clauses.add_placeholder(placeholders, sign .. "perilune_key_" .. count, json)
   end
   local function operand(value, attribute)
-    local json = encode.value(value, attribute)
-    return is_inline and json or placeholder(":", json)
+    return placeholder(":", encode.value(value, attribute))
   end
   for attribute, value in next, where do
     if type(attribute) ~= "string" then failure.misuse "where: expected key attributes' names as keys" end
-    local name = is_inline and attribute or placeholder("#", encode.text(attribute, "key attribute's name"))
+    local name = placeholder("#", encode.text(attribute, "key attribute's name"))
     local format, first, second = comparison(value)
     parts[#parts + 1] = format:format(name, operand(first, attribute), second ~= nil and operand(second, attribute))
   end
@@ -84,11 +70,10 @@ function key_condition.inherit(where)
 end
 
 ---@param where any
----@param options table
 ---@param placeholders perilune.placeholders gets those that the expression uses
 ---@param kind? string what error messages call the expression
 ---@return string
-function key_condition.expression(where, options, placeholders, kind)
+function key_condition.expression(where, placeholders, kind)
   where = key_condition.inherit(where)
   contents.check(where, "where")
   if type(where) == "table" and type(where.where) == "string" and next(where, (next(where))) == nil then
@@ -96,7 +81,7 @@ function key_condition.expression(where, options, placeholders, kind)
   end
   if type(where) == "string" then return syntax.expression(where, kind or "KeyConditionExpression") end
   if type(where) ~= "table" then failure.misuse("where: expected a table or a string, got %s", type(where)) end
-  return from_table(where, options, placeholders)
+  return from_table(where, placeholders)
 end
 
 return key_condition

@@ -78,7 +78,7 @@ end
 
 -- The next three functions return for how long their answer is good, or nothing after a failure.
 
----A cache, and a node of an older release, refuse SYNC. Reads could miss writes there, so they get no name.
+---A cache refuses SYNC. Reads could miss writes there, so it gets no name.
 ---@param address perilune.address
 ---@return number? good_ms
 function Scout:ask_name(address)

@@ -25,7 +25,7 @@ local transport = require "perilune.client.transport"
 ---@field results fun(answer: perilune.reply): perilune.results  for a reply that is not ERR
 ---@field detail? fun(row: string): any, any  makes the fourth and fifth results from a row before ERR
 ---@field detail_code? string  the only error that has such a result
----@field asks_for_refusal? boolean|"since 0.5"  the session adds the clause for that
+---@field asks_for_refusal? boolean  the session adds the clause for that
 ---@field receive? fun(connection: perilune.connection): perilune.reply?, perilune.failure?  for TAIL
 ---@field wait_ms? integer  is added to the time-out
 ---@field sends_wait? boolean    each attempt gets a WAIT with what is left of `wait_ms`
@@ -120,17 +120,15 @@ end
 ---@param connection perilune.connection
 ---@param requests perilune.request[]
 local function exchange(connection, requests)
-  local lines, else_clauses = {}, {}
+  local lines = {}
   for i, request in ipairs(requests) do
-    else_clauses[i] = refusal.clause(connection.address, request, #requests == 1)
-    lines[i] = request.line .. else_clauses[i] .. wait_clause(request)
+    lines[i] = request.line .. (request.asks_for_refusal and " ELSE DUPLICATE" or "") .. wait_clause(request)
       .. deadlines.clause(connection, request, i == #requests) .. "\n"
   end
   local problem = connection:send(table.concat(lines))
-  for i, request in ipairs(requests) do
+  for _, request in ipairs(requests) do
     if not problem then request.outcome, problem = receive(connection, request) end
     if problem then request.outcome = reply.failed(problem) end
-    if else_clauses[i] ~= "" then refusal.fall_back(connection.address, request.outcome) end
     local says_so = request.outcome[3] == "InternalServerError" and request.outcome[2]:find(IN_DOUBT, 1, true)
     local may_have_run = request.writes and (problem or says_so) and true or false
     if may_have_run then request.is_in_doubt = true end
@@ -181,7 +179,7 @@ local function exchange_routed(scout, connection, requests, ticket)
   elseif not code then
     routes:note_sync(address, writes)
   elseif not (BROKEN[code] or NODE_FAILED[code]) and address.text == scout:home().text then
-    -- The client has moved to a cache or an older node, which has no SYNC. After a move, reads may miss writes.
+    -- The client has moved to a cache, which has no SYNC. After a move, reads may miss writes.
     routes:note_sync(address, writes)
   end
   if has_writes then routes:note_write(address, ticket) end
@@ -417,7 +415,7 @@ function Session:run_all(requests)
     local following = requests[i + 1]
     if not following or #window == WINDOW_REQUESTS or bytes + #following.line > WINDOW_BYTES
       or wait_ms + (following.wait_ms or 0) > WINDOW_WAIT_MS
-      or request.token and deadlines.need_reading(shared.clock, self.connector.settings.addresses[shared.current]) then
+      or request.token and deadlines.need_reading(shared.clock) then
       if not self:deliver(window) then break end
       window, bytes, wait_ms = {}, 0, 0
     end

@@ -16,7 +16,6 @@ end
 local UPDATE_WORDS = set_of "SET REMOVE ADD DELETE"
 local CLAUSE_WORDS =
   set_of "IF ELSE RETURN WHERE FILTER SELECT COUNT LIMIT ASC DESC AFTER CONSISTENT SEGMENT NAMES VALUES CAPACITY RAW"
-local EXPRESSION_WORDS = set_of "AND OR NOT IN BETWEEN TRUE FALSE NULL"
 local NOT_PLAIN = "[^ !#-[^-\255%]]" -- a quote, a backslash or a control character
 local NESTING = { ["("] = 1, ["["] = 1, ["{"] = 1, [")"] = -1, ["]"] = -1, ["}"] = -1 }
 
@@ -50,15 +49,6 @@ end
 function syntax.source(source)
   if syntax.table(source):find "^/" or source:find "^[^/]*/$" then failure.misuse "expected table or table/index" end
   return source
-end
-
----Whether an attribute can be named in an expression without a placeholder.
----@param name string
----@return boolean
-function syntax.is_plain_attribute(name)
-  local upper = name:upper()
-  return name:find "^[A-Za-z][A-Za-z0-9_]*$" ~= nil
-    and not (CLAUSE_WORDS[name] or UPDATE_WORDS[upper] or EXPRESSION_WORDS[upper])
 end
 
 -- ---- expressions ----------------------------------------------------------------------------------------

@@ -74,7 +74,7 @@ local function new(verb, source, where, given, purpose)
   if purpose == "count" then given.select = "COUNT" end
   local placeholders = clauses.placeholders(given)
   local line = verb .. " " .. syntax.source(source)
-    .. clauses.optional("WHERE", verb == "QUERY" and key_condition.expression(where, given, placeholders))
+    .. clauses.optional("WHERE", verb == "QUERY" and key_condition.expression(where, placeholders))
     .. clauses.optional("FILTER", given.filter and syntax.expression(given.filter, "FilterExpression"))
     .. select_clause(source, given, placeholders) .. segment_clause(given) .. (given.descending and " DESC" or "")
   return setmetatable({

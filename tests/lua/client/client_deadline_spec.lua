@@ -11,11 +11,6 @@ local function missed(time_ms)
   return ("ERR DeadlineExceededException the deadline has passed: the database's time is %d\n"):format(time_ms)
 end
 
-local function current(scripts)
-  scripts.version = "0.6.0"
-  return mock(scripts)
-end
-
 local function connect(...)
   local options = { timeout_ms = 120000, silence_ms = 120000 }
   for i, node in ipairs { ... } do options[i] = node.address end
@@ -26,7 +21,7 @@ local function deadline_of(line) return tonumber(line:match " DEADLINE (%d+)$") 
 
 describe("a request with a token", function()
   it("first learns the database's time, and then has deadlines in that time", function()
-    local node <close> = current { { missed(NOW_MS), "OK 1\n", "OK 2\n" } }
+    local node <close> = mock { { missed(NOW_MS), "OK 1\n", "OK 2\n" } }
     local db = connect(node)
     assert.are.equal(1, db:call("f", nil, { token = "a" }))
     assert.are.equal(2, db:call("f", nil, { token = "b", wait_ms = 600000 }))
@@ -53,7 +48,7 @@ describe("a request with a token", function()
   end)
 
   it("has nothing behind it in a pipeline until that time is known", function()
-    local node <close> = current { { missed(NOW_MS), "OK\n", "OK\n", "OK\n" } }
+    local node <close> = mock { { missed(NOW_MS), "OK\n", "OK\n", "OK\n" } }
     connect(node):pipeline(function(p)
       p:call("f", nil, { token = "c" })
       p:call("g", nil, { token = "d" })
@@ -65,7 +60,7 @@ describe("a request with a token", function()
   end)
 
   it("is not repeated after it has missed its deadline and a later write has taken effect", function()
-    local node <close> = current { { missed(NOW_MS), "OK\n", missed(NOW_MS + 3600000), "OK\n" } }
+    local node <close> = mock { { missed(NOW_MS), "OK\n", missed(NOW_MS + 3600000), "OK\n" } }
     local db = connect(node)
     assert.is_true(db:call("f", nil, { token = "e" }))
     local results = db:pipeline(function(p)
@@ -80,20 +75,13 @@ describe("a request with a token", function()
     UnknownOutcomeException = { time_ms = NOW_MS, timeout_ms = 5000 },
   } do
     it("ends with " .. code .. " after a lost attempt and a refusal, depending on the database's time", function()
-      local node <close> = current { { missed(NOW_MS), CLOSE }, { REFUSED, missed(case.time_ms) } }
+      local node <close> = mock { { missed(NOW_MS), CLOSE }, { REFUSED, missed(case.time_ms) } }
       local db = connect(node)
       db.session.timeout_ms = case.timeout_ms
       db.session.outwait = function() end -- the mock's time jumps instead
       check.fails(code, "no", db:call("f", nil, { token = code }))
     end)
   end
-
-  it("goes without its deadline to an older release at an address that had a newer one", function()
-    local unknown = "ERR SerializationException CALL expected nothing more, found 'DEADLINE'. The grammar is: CALL\n"
-    local node <close> = current { { unknown }, { "OK 5\n" } }
-    assert.are.equal(5, connect(node):call("f", nil, { token = "h" }))
-    assert.is_nil(deadline_of(node:requests()[2][1]))
-  end)
 end)
 
 describe("the choice of a node", function()

@@ -12,8 +12,8 @@ local CLOSE, UNKNOWN = mock.CLOSE, "UnknownOutcomeException"
 local NOT_LEADER = "ERR NotLeaderException - nobody leads\n"
 local UNSURE = "ERR InternalServerError the write may or may not have happened\n"
 local RETURN = { on_failure = "RETURN" }
-local KEY, GET, PUT = { Id = 1 }, 'GET T {"Id":1}', 'PUT T {"Id":1}'
-local CALL = 'CALL f TOKEN "t"'
+local KEY, GET, PUT = { Id = 1 }, 'GET T {"Id":1}', 'PUT T {"Id":1} ELSE DUPLICATE'
+local CALL = 'CALL f TOKEN "t" ELSE DUPLICATE DEADLINE 1'
 
 local function connect(...)
   local options = { timeout_ms = 120000, silence_ms = 120000 }
@@ -175,7 +175,6 @@ describe("a client in an outage", function()
 
   local function then_always(scripts, bytes)
     for _ = 1, 100 do scripts[#scripts + 1] = { bytes } end
-    scripts.version = "0.6.0"
     return mock(scripts)
   end
 
@@ -194,7 +193,7 @@ describe("a client in an outage", function()
   end)
 
   it("keeps asking whether a lost attempt has committed before it reports a refusal", function()
-    local node <close> = mock { version = "0.6.0",
+    local node <close> = mock {
       { missed(NOW_MS), CLOSE }, { missed(NOW_MS), REFUSED, DOWN }, { CLOSE }, { missed(NOW_MS + 200000) } }
     local db = connect(node)
     db.session.outwait = function() end -- the mock's time jumps instead
@@ -202,14 +201,14 @@ describe("a client in an outage", function()
   end)
 
   it("names what has kept it from finding that out", function()
-    local node <close> = mock { version = "0.6.0", { missed(NOW_MS), CLOSE }, { REFUSED, "YES\n" } }
+    local node <close> = mock { { missed(NOW_MS), CLOSE }, { REFUSED, "YES\n" } }
     local db = connect(node)
     db.session.outwait = function() end
     check.fails(UNKNOWN, "malformed reply", db:call("f", nil, { token = "cannot ask" }))
   end)
 
   it("reports a time-out when its attempts have missed their deadlines", function()
-    local node <close> = mock { version = "0.6.0", { missed(NOW_MS), missed(NOW_MS + 200000) } }
+    local node <close> = mock { { missed(NOW_MS), missed(NOW_MS + 200000) } }
     local db, now_ms, attempts = connect(node), transport.now_ms, 0
     local attempt = db.session.attempt
     finally(function() transport.now_ms = now_ms end)

@@ -9,7 +9,7 @@ local server = require "server"
 
 local PROGRAM = [[
 local socket = require "socket"
-local scripts, identity, version, unanswered = %s, %q, %q, %s
+local scripts, identity, unanswered = %s, %q, %s
 local listener = assert(socket.bind("127.0.0.1", 0))
 local sockets, states, log = { listener }, {}, {}
 print((select(2, listener:getsockname()))) io.stdout:flush()
@@ -23,7 +23,7 @@ local function serve(client, state)
     log[#log + 1] = {}
     state.number = #log
     if unanswered[#log] then return false end
-    return client:send('OK {"database":"' .. identity .. '"' .. version .. '}\n')
+    return client:send('OK {"database":"' .. identity .. '"}\n')
   elseif line then
     table.insert(log[state.number], line)
     local bytes = (scripts[state.number] or {})[#log[state.number] ] or ""
@@ -75,7 +75,7 @@ local function start(_, scripts)
     unanswered[i] = tostring(script.closes_at_once)
   end
   local program = PROGRAM:format("{" .. table.concat(lists, ",") .. "}", scripts.identity or "one",
-    scripts.version and (',"version":"%s"'):format(scripts.version) or "", "{" .. table.concat(unanswered, ",") .. "}")
+    "{" .. table.concat(unanswered, ",") .. "}")
   local pipe = assert(io.popen("exec lua5.4 -e " .. server.quote(program)))
   local port = assert(pipe:read "l", "the mock did not start")
   return setmetatable({ pipe = pipe, port = port, address = "127.0.0.1:" .. port }, Mock)

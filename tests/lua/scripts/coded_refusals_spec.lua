@@ -1,7 +1,6 @@
 --- A refusal's code and data reach every client that asks for them, and nothing else.
 local deployments = require "deployments"
 local line_client = require "line_client"
-local mock = require "client.mock"
 local perilune = require "perilune"
 local scratch = require "scratch"
 local server = require "server"
@@ -138,31 +137,6 @@ describe("a refusal with a code, embedded,", function()
     end
     assert.error_matches(function() perilune.refuse { code = "c", data = { f = print } } end, "data.f")
   end)
-end)
-
-describe("the Lua client", function()
-  it("stops asking for refusals when an older leader does not know the clause", function()
-    local node <close> = mock { identity = 'one","version":"0.5.0',
-      { "ERR SerializationException DEL expected ALL_OLD after ELSE, found 'DUPLICATE'\n" }, { "OK\n" } }
-    local db <close> = assert(perilune.connect(node.address))
-    assert.is_true(db:delete("Rooms", { Id = 1 }))
-    assert.are.same({ { 'DEL Rooms {"Id":1} ELSE DUPLICATE' }, { 'DEL Rooms {"Id":1}' } }, node:requests())
-  end)
-
-  for message, request in pairs {
-    ["EVAL expected nothing more, found 'ELSE'"] = { "eval", "return", {} },
-    ["BATCH does not take 'ELSE'"] = { "batch_write", { Rooms = { delete = { { Id = 1 } } } } },
-    ["ELSE stands twice on the line"] = { "put", "Rooms", { Id = 1 }, { condition = "A = 1", on_failure = "ALL_OLD" } },
-  } do
-    it("repeats the request when a leader of 0.4.0 says: " .. message, function()
-      local node <close> = mock { identity = 'one","version":"0.5.0',
-        { "ERR SerializationException " .. message .. "\n" }, { "OK\n" } }
-      local db <close> = assert(perilune.connect(node.address))
-      assert.is_true(db[request[1]](db, table.unpack(request, 2)))
-      local sent = node:requests()
-      assert.are.equal(sent[2][1] .. " ELSE DUPLICATE", sent[1][1])
-    end)
-  end
 end)
 
 for kind, tags in pairs { server = "#direct", ring = "#direct #long" } do

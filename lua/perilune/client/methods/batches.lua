@@ -109,7 +109,7 @@ function batches.batch_write(writes, given)
     line = "BATCH WRITE " .. encode_batch(writes, encode_writes, "BatchWriteItem", 25)
       .. clauses.optional("CAPACITY", given.capacity and "INDEXES"),
     writes = true,
-    asks_for_refusal = "since 0.5",
+    asks_for_refusal = true,
     results = function(answer) return with_unprocessed(true, reply.done(answer, given.capacity), decode_writes) end,
   }
 end

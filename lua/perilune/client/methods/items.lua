@@ -49,7 +49,7 @@ local function write(start, given, placeholders)
     end,
     detail = has_else and reply.item or nil,
     detail_code = wants_old and "ConditionalCheckFailedException" or nil,
-    asks_for_refusal = wants_old and "since 0.5" or not has_else,
+    asks_for_refusal = given.on_failure ~= "DUPLICATE",
   }
 end
 
@@ -70,7 +70,7 @@ function items.update(table_name, key, expression, given)
   given = write_options(given)
   local start, placeholders = head("UPDATE", table_name, key), clauses.placeholders(given)
   if type(expression) == "table" then
-    expression = update.expression(expression, given, placeholders)
+    expression = update.expression(expression, placeholders)
   else
     expression = expression and syntax.update(expression)
   end

@@ -48,7 +48,7 @@ function pages.search(source, vector, given)
   if type(where) == "table" and next(where) == nil then
     failure.misuse "where is empty: check whether its value is nil. To search all items, leave out where"
   end
-  local condition = where and key_condition.expression(where, given, placeholders, "SearchConditionExpression")
+  local condition = where and key_condition.expression(where, placeholders, "SearchConditionExpression")
   local json = encode.value(vector, "vector")
   if not json:find "^%[" then
     failure.invalid("Search vector contains invalid values. All values in the search vector must be a 32-bit "

@@ -57,7 +57,7 @@ local function encode_action(action, verb, place)
   local placeholders = clauses.placeholders(action)
   local projection = clauses.projection(action.project, placeholders)
   local expression = action.expression
-  if type(expression) == "table" then expression = update.expression(expression, action, placeholders) end
+  if type(expression) == "table" then expression = update.expression(expression, placeholders) end
   local has_args = action.args ~= nil and (action.condition or ""):find "^@."
   return clauses.object {
     [verb] = encode.text(action[verb], "table's name"),
@@ -159,7 +159,7 @@ function transactions.eval(source, args, given)
     end
     return call_results { kind = answer.kind, text = answer.text, rows = {} }
   end)
-  request.asks_for_refusal = "since 0.5"
+  request.asks_for_refusal = true
   return request
 end
 
