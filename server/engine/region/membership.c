@@ -62,10 +62,21 @@ static void answer_view(struct pl_flow *flow)
     pl_flow_reply(flow);
 }
 
+/* The asking region decides whether it founds the table. A follower that lags could hide that this region is doing so too. */
+static void answer_unless_outdated(struct pl_flow *flow)
+{
+    for (uint32_t p = 0; p < flow->regions->options.partition_count; p++)
+        if (flow->partitions[p]->result.table_version > flow->table->version) {
+            pl_flow_retry(flow);
+            return;
+        }
+    answer_view(flow);
+}
+
 static void count_and_answer(struct pl_flow *flow)
 {
     if (flow->table != NULL && pl_message_flag(&flow->request, "count"))
-        pl_flow_survey(flow, false, answer_view);
+        pl_flow_survey(flow, false, answer_unless_outdated);
     else
         answer_view(flow);
 }
