@@ -61,7 +61,7 @@ static int read_error(const struct pl_reply_line *line, struct pl_reason *why)
     if (rc == PL_ESCRIPT && says(sentence, "module with") && says(sentence, "is not loaded"))
         return pl_reason_set(why, PL_ECONFIG, "%.*s: --scripts must name its folder", (int)sentence.len,
                              sentence.data);
-    /* A cluster that cannot enable a feature refuses every row, so the command must stop. */
+    /* A database that lacks a feature refuses every row, so the command must stop. */
     if (rc == PL_EINVALID && pl_bytes_has_prefix(sentence, pl_str("the feature ")))
         rc = PL_ECONFIG;
     /* The dash takes the place of the leader's address, and means nothing to a person. */

@@ -179,7 +179,7 @@ static int transact(struct attempt *a, struct pl_swap *const *items, size_t coun
         return read_reasons(a, row, why);
     if (rc == PL_EINVALID)
         return pl_reason_set(&a->refusal->reason, PL_EREJECTED, "%s", why->text);
-    return rc == PL_ESYNTAX ? PL_EREJECTED : rc; /* an older server has no TRANSACT with RAW */
+    return rc;
 }
 
 static int write_items(void *state, struct pl_swap *const *items, size_t count,

@@ -127,7 +127,7 @@ void pl_module_watch_compare(struct pl_module_watch *watch, const struct pl_rost
     }
 }
 
-/* A reload can fail for reasons that pass, such as a feature that waits for a missing node. */
+/* A reload can fail for reasons that pass, such as a full disk. */
 bool pl_module_watch_take(struct pl_module_watch *watch, uint64_t now_ms, struct pl_buf *modules)
 {
     if (watch->agreed_hash == 0 || now_ms < watch->due_ms)

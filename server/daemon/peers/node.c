@@ -522,7 +522,7 @@ void pl_peer_node_lost(struct pl_contact *contact, const struct pl_reason *why)
     node->status.was_refused = contact->refused;
     node->status.was_cut = contact->settled && !contact->refused;
     contact->node = NULL;
-    pl_peers_show(contact->peers); /* or the feature gate would count this node until the next tick */
+    pl_peers_show(contact->peers); /* or UPGRADE would count this node until the next tick */
 }
 
 /* --- dialling --- */

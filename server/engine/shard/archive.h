@@ -30,7 +30,7 @@ enum {
 
 /**
  * Shard's thread. Returns 0 when the call has its reply, or one of the above. Any failure ends the call, and the request may be
- * repeated. PL_ENOTLEADER. PL_EINVALID: a node lacks the feature.
+ * repeated. PL_ENOTLEADER.
  */
 int pl_shard_step_archive(struct pl_shard *shard, struct pl_archive_call *call, struct pl_reason *why);
 

@@ -9,10 +9,10 @@
  * between two turns. It writes nothing, so it also works on a full disk. Until it is closed, it keeps that
  * moment's memtables, and the store uses no freed page again.
  *
- *     manifest   {"format":1,"version":"0.1.0","at_ms":..,"partitions":64,
+ *     manifest   {"format":4,"version":"0.7.0","at_ms":..,"partitions":64,"features":["procedures",..],
  *                 "tables":[{"id":1,"items":4,"has_module":true,"definition":{..}}]}
  *
- * If a reader needs features, the format is 4 and the manifest lists them: "features":["procedures"]. A ring may add
+ * A reader needs all of the features. Format 1, which older releases may write, has none. A ring may add
  * "rebuilds_indexes":true and "mixed":true, which readers need not know: see struct pl_backup_plan. With "gap_after_ms", the
  * histories may have gaps after that time that are not stored yet, so the gap of a restored copy begins there.
  */

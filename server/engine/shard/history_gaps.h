@@ -22,7 +22,7 @@
  * from before it fell behind stay. But the writes that were made meanwhile have times that are too early, so a restore would
  * include them too soon. If a step forward is believed while the clock is unverified (struct pl_lag_watch), those times become a gap.
  *
- * Storing a gap takes a moment, and is impossible while its feature cannot be enabled. So before a restore to a time, the meta group
+ * Storing a gap takes a moment. So before a restore to a time, the meta group
  * asks itself and each other group whether that time is in a gap that is not stored yet:
  *
  *     PL_GROUP_RPC_ASK_GAP       question u64 ▸ history id u32 ▸ at_ms u64
