@@ -103,6 +103,12 @@ local function check_protocols(node)
       { condition = "attribute_not_exists(N)", on_failure = "ALL_OLD" })) })
   is_taken(db:eval "print 'first' db:put('Rooms', { Id = 1 })")
   is_taken(db:call("after_reads", {}, { wait_ms = 1000 }))
+  local results = db:pipeline(function(p)
+    p:batch_write { Rooms = { put = { { Id = 1 } } } }
+    p:eval "db:put('Rooms', { Id = 1 })"
+    p:put("Rooms", { Id = 1 }, { condition = "attribute_not_exists(Nothing)", on_failure = "ALL_OLD" })
+  end)
+  for i = 1, 3 do is_taken(table.unpack(results[i], 1, 5)) end
 end
 
 describe("a refusal with a code, embedded,", function()
