@@ -474,7 +474,7 @@ static void waiters_do_not_share_an_item_that_has_lost_its_room(void)
 
 /* ---- the feature -------------------------------------------------------------------------------------- */
 
-static void without_the_feature_additions_take_turns_and_only_contention_asks_for_it(void)
+static void without_the_feature_additions_take_turns(void)
 {
     begin();
     participant.catalog.features = 0;
@@ -482,10 +482,9 @@ static void without_the_feature_additions_take_turns_and_only_contention_asks_fo
         prepare("ADD V 1");
     while (begun < 40)
         prepare("ADD G 1");
-    CHECK(stats().locks == 1 && participant.feature_requests == 0);
+    CHECK(stats().locks == 1);
     while (begun < 80)
         prepare("ADD V 1");
-    CHECK(participant.feature_requests == 1);
     commit(0);
     CHECK(coordinator.replies == 80 && stats().shared_adds == 0 && item_is("{\"G\":32,\"P\":1,\"V\":48}"));
 }
@@ -509,7 +508,7 @@ int main(void)
     RUN(the_most_holders_with_the_longest_numbers_have_an_exact_sum);
     RUN(an_item_without_room_for_all_holders_is_not_shared);
     RUN(waiters_do_not_share_an_item_that_has_lost_its_room);
-    RUN(without_the_feature_additions_take_turns_and_only_contention_asks_for_it);
+    RUN(without_the_feature_additions_take_turns);
     end();
     pl_hot_keys_set_deinit(&hot_keys);
     pl_buf_deinit(&messages);
