@@ -160,7 +160,9 @@ describe("nodes of a platform #long", function()
       cluster.wait_for("n3", "the old files are kept")
       cluster.wait_for("n3", "kept the files of a removed node")
       cluster.wait_for_items("n3", 0)
-      cluster.says(sh(server.program .. " export --data n3/removed/2 Things"), "only copy")
+      local said, code = server.run("export", "--data", folder .. "/n3/removed/2", "Things")
+      cluster.says(said, "only copy")
+      assert.are.equal(3, code) -- one directory of three may lack writes
     end)
   end
 
