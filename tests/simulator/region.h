@@ -199,4 +199,14 @@ void region_check_end(struct region_world *world);
 void region_run(uint64_t seed, bool steps_clocks, const char *folder, uint64_t events[REGION_EVENTS],
                 char failure[512]);
 
+/** One of two regions has decided to found the table, and the other gets `regions` before that is stored. */
+struct region_race {
+    uint32_t slow;      /* the index of the first */
+    bool slow_had_item; /* when it decided; that is deleted before the other asks */
+    bool other_has_item;
+};
+
+/** `failure` is empty afterwards if the right one of them has founded the table, and only that one. */
+void region_run_race(const struct region_race *how, const char *folder, char failure[512]);
+
 #endif

@@ -768,3 +768,104 @@ void region_run(uint64_t seed, bool steps_clocks, const char *folder, uint64_t e
         events[i] += run->world.events[i];
     free(run);
 }
+
+/* ---- two regions that found the table at once ---------------------------------------------------------- */
+
+enum { NAME_BOTH_REGIONS = 1, ROUNDS_MS = 10 * REGION_HELLO_MS };
+
+static void define(struct run *run, struct region *region, uint32_t schema)
+{
+    region_submit(region, build_schema, schema);
+    pass_some_ms(run, REGION_HELLO_MS);
+}
+
+static void write_and_wait(struct run *run, struct region *region, enum kind kind)
+{
+    write_key(region, REGION_MERGED_KEYS, kind);
+    pass_some_ms(run, REGION_HELLO_MS);
+}
+
+static bool is_founding(const struct region_trip *trip)
+{
+    struct pl_region_request request;
+
+    return trip->origin != NULL && trip->origin->name == PL_OP_REGION_ALTER &&
+           pl_region_request_read(trip->origin, &request) == 0 && request.global != NULL &&
+           request.global->state == PL_GLOBAL_ACTIVE;
+}
+
+/* The region decides to found the table. That is not stored until the trip is due again. NULL: the run has failed. */
+static struct region_trip *delay_founding(struct run *run, struct region *region)
+{
+    region_submit(region, build_schema, NAME_BOTH_REGIONS);
+    for (int ms = 0; ms < ROUNDS_MS; ms++) {
+        pass_ms(run);
+        for (struct region_trip *trip = run->world.trips; trip != NULL; trip = trip->next)
+            if (trip->region == region && trip->state == REGION_TO_SEND && is_founding(trip)) {
+                trip->due_ms = UINT64_MAX;
+                return trip;
+            }
+    }
+    REGION_FAIL(&run->world, "%s does not found the table", region->name.data);
+    return NULL;
+}
+
+static void check_founder(struct run *run, const struct region *founder, const struct region *other,
+                          bool other_has_items)
+{
+    const struct pl_global *won = region_table(founder)->global, *lost = region_table(other)->global;
+
+    if (won == NULL || won->state != PL_GLOBAL_ACTIVE || won->own != won->founder || lost == NULL)
+        REGION_FAIL(&run->world, "%s has not founded the table, or the other is local", founder->name.data);
+    else if (lost->state == PL_GLOBAL_ACTIVE && lost->founder != won->founder)
+        REGION_FAIL(&run->world, "both regions have founded the table");
+    else if (lost->state != (other_has_items ? PL_GLOBAL_DETACHED : PL_GLOBAL_ACTIVE))
+        REGION_FAIL(&run->world, "%s is %s", other->name.data, pl_global_state_name(lost->state));
+}
+
+/* While the founding of `slow` is on its way, it is empty, and the other region gets `regions`. */
+static void race(struct run *run, struct region *slow, struct region *other, const struct region_race *how)
+{
+    struct region_trip *founding;
+
+    define(run, slow, 0);
+    define(run, other, 0);
+    if (how->slow_had_item)
+        write_and_wait(run, slow, PUT);
+    founding = delay_founding(run, slow);
+    if (founding == NULL)
+        return;
+    if (how->slow_had_item)
+        write_and_wait(run, slow, DELETE);
+    if (how->other_has_item)
+        write_and_wait(run, other, PUT);
+    define(run, other, NAME_BOTH_REGIONS);
+    pass_some_ms(run, ROUNDS_MS / 2);
+    founding->due_ms = 0;
+    pass_some_ms(run, 2 * ROUNDS_MS);
+    if (how->slow_had_item)
+        check_founder(run, slow, other, how->other_has_item);
+    else
+        check_founder(run, other, slow, false);
+}
+
+void region_run_race(const struct region_race *how, const char *folder, char failure[512])
+{
+    struct run *run = calloc(1, sizeof *run);
+
+    if (run == NULL)
+        abort();
+    run->is_healed = true;
+    run->world.random = run->world.write_count = 1;
+    run->world.count = 2;
+    run->world.limits = (struct pl_regions_limits){ REGION_HELLO_MS, 1, 1 };
+    for (uint32_t i = 0; i < run->world.count; i++) {
+        open_region(run, i, 1, folder, NULL);
+        run->world.regions[i].is_unwatched = run->world.regions[i].ring.machines.healed = true;
+    }
+    pass_some_ms(run, ROUNDS_MS);
+    race(run, &run->world.regions[how->slow], &run->world.regions[1 - how->slow], how);
+    memcpy(failure, run->world.failure, sizeof run->world.failure);
+    end(run);
+    free(run);
+}

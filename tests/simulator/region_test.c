@@ -11,7 +11,9 @@
  * A global table in simulated disasters:
  *
  *     region_simulator [--clocks] [COUNT [FIRST_SEED]]
+ *     region_simulator --founding
  *
+ * With --founding two regions want to found the table at once, in fixed orders of events.
  * With --clocks the clocks step by a second to a year, and no item may expire early in a region whose clock is right.
  * PL_REGION_SEEDS in the environment is the default of COUNT.
  */
@@ -23,7 +25,30 @@ static const char *const descriptions[] = {
 #undef REGION_EVENT_DESCRIPTION
 };
 
-int main(int argc, char **argv)
+static int run_races(void)
+{
+    static const struct region_race races[] = {
+        { .slow = 0, .other_has_item = true },
+        { .slow = 0, .slow_had_item = true, .other_has_item = true },
+        { .slow = 1, .slow_had_item = true, .other_has_item = true },
+        { .slow = 1, .slow_had_item = true },
+    };
+    int count = sizeof races / sizeof *races, failed = 0;
+
+    for (int i = 0; i < count; i++) {
+        char failure[512];
+
+        region_run_race(&races[i], scratch(), failure);
+        if (failure[0] != '\0') {
+            fprintf(stderr, "race %d: %s\n", i, failure);
+            failed++;
+        }
+    }
+    printf("%d passed, %d failed\n", count - failed, failed);
+    return failed > 0;
+}
+
+static int run_seeds(int argc, char **argv)
 {
     bool steps_clocks = argc > 1 && strcmp(argv[1], "--clocks") == 0;
     const char *asked = argc > 1 + steps_clocks ? argv[1 + steps_clocks] : getenv("PL_REGION_SEEDS");
@@ -57,4 +82,9 @@ int main(int argc, char **argv)
     }
     printf("%d passed, %d failed\n", well, !well);
     return !well;
+}
+
+int main(int argc, char **argv)
+{
+    return argc > 1 && strcmp(argv[1], "--founding") == 0 ? run_races() : run_seeds(argc, argv);
 }

@@ -138,6 +138,16 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
         pl_flow_refuse(flow, rc, &why);
 }
 
+/* It may be founding the table for items that have been deleted since. If not, it soon becomes undecided. */
+static int check_not_deciding(const struct pl_flow *flow, const struct pl_region_view *view,
+                              struct pl_bytes region, struct pl_reason *why)
+{
+    if (!view->wants_to_found || view->is_undecided || view->items > 0)
+        return 0;
+    return pl_reason_set(why, PL_EREGION, "%.*s in %.*s is still local, and is about to become global",
+                         PL_SHOWN(flow->name), PL_SHOWN(region));
+}
+
 /* 0: nothing in `region` keeps this one from founding the table. */
 static int check_founding(const struct pl_flow *flow, const struct pl_region_view *view,
                           struct pl_bytes region, struct pl_reason *why)
@@ -156,7 +166,7 @@ static int check_founding(const struct pl_flow *flow, const struct pl_region_vie
         return pl_reason_set(why, PL_EREGION,
                              "%.*s waits for %.*s, which comes first by name, to make it global",
                              PL_SHOWN(flow->name), PL_SHOWN(region));
-    return 0;
+    return check_not_deciding(flow, view, region, why);
 }
 
 /* Names are compared, and not their order in the definition, which may differ between regions. */
@@ -188,7 +198,7 @@ static void join_or_found(struct pl_flow *flow)
 }
 
 /* If another region still has the table that was replaced here, founding would split it. */
-static void found_replacement(struct pl_flow *flow)
+static void found_replacement(struct pl_flow *flow, pl_flow_step *found)
 {
     struct pl_reason why;
     int rc = 0;
@@ -206,9 +216,11 @@ static void found_replacement(struct pl_flow *flow)
                 "%.*s was restored here, but %.*s still has a table of that name. Drop that to use "
                 "the restored items, or run perilune region rejoin %.*s --discard here",
                 PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name));
+        if (rc == 0)
+            rc = check_not_deciding(flow, &view, region, &why);
     }
     if (rc == 0)
-        pl_region_found(flow, pl_flow_end);
+        found(flow);
     else
         pl_flow_refuse(flow, rc, &why);
 }
@@ -225,7 +237,7 @@ static void give_way(struct pl_flow *flow)
  * Of two regions with items that ask at once, the first by name wins. But the other may have asked before this one had `regions`,
  * and may be founding the table now. So the first waits until the other has stored its decision.
  */
-static void found_or_give_way(struct pl_flow *flow)
+static void found_or_give_way(struct pl_flow *flow, pl_flow_step *found)
 {
     struct pl_bytes here = flow->regions->options.name, later_rival = { 0 };
     bool is_global = false, has_earlier_rival = false;
@@ -235,13 +247,15 @@ static void found_or_give_way(struct pl_flow *flow)
     for (uint32_t i = 0; i < flow->table->region_count; i++) {
         struct pl_bytes region = flow->table->regions[i];
         struct pl_region_view view;
-        int found;
+        int view_rc;
 
         if (pl_bytes_equal(region, here))
             continue;
-        found = pl_region_view_of(flow, region, &view, rc == 0 ? &why : NULL);
-        if (found != 0)
-            rc = rc != 0 ? rc : found;
+        view_rc = pl_region_view_of(flow, region, &view, rc == 0 ? &why : NULL);
+        if (view_rc == 0)
+            view_rc = check_not_deciding(flow, &view, region, rc == 0 ? &why : NULL);
+        if (view_rc != 0)
+            rc = rc != 0 ? rc : view_rc;
         else if (view.global.own != 0)
             is_global = is_global || view.global.state != PL_GLOBAL_DETACHED;
         else if (view.wants_to_found && view.items > 0 && pl_bytes_compare(region, here) < 0)
@@ -259,7 +273,59 @@ static void found_or_give_way(struct pl_flow *flow)
                      "%.*s is not replicated until %.*s, which has items too, has given way",
                      PL_SHOWN(flow->name), PL_SHOWN(later_rival));
     else
-        pl_region_found(flow, pl_flow_end);
+        found(flow);
+}
+
+/* The regions have answered. `found` follows if nothing that they say keeps this table, which has items, from being founded. */
+static void judge_answers(struct pl_flow *flow, pl_flow_step *found)
+{
+    if (pl_region_replaces_table(flow->table))
+        found_replacement(flow, found);
+    else
+        found_or_give_way(flow, found);
+}
+
+static void found_now(struct pl_flow *flow)
+{
+    pl_region_found(flow, pl_flow_end);
+}
+
+static void judge_second_answers(struct pl_flow *flow)
+{
+    judge_answers(flow, found_now);
+}
+
+static bool is_any_undecided(struct pl_flow *flow)
+{
+    struct pl_region_view view;
+
+    for (uint32_t i = 0; i < flow->table->region_count; i++)
+        if (!pl_bytes_equal(flow->table->regions[i], flow->regions->options.name) &&
+            pl_region_view_of(flow, flow->table->regions[i], &view, NULL) == 0 && view.is_undecided)
+            return true;
+    return false;
+}
+
+/*
+ * An undecided region may have asked before this one had items, and be founding the table now. Once it is overruled, it has either
+ * stored that and says so, or must ask again. That costs it a write, so it is only done when nothing else is in the way.
+ */
+static void overrule_and_found(struct pl_flow *flow)
+{
+    if (!is_any_undecided(flow)) {
+        found_now(flow);
+        return;
+    }
+    pl_flow_forget(flow);
+    for (uint32_t i = 0; i < flow->table->region_count; i++)
+        if (!pl_bytes_equal(flow->table->regions[i], flow->regions->options.name))
+            pl_region_view_overrule(flow, flow->table->regions[i]);
+    pl_flow_then(flow, judge_second_answers);
+}
+
+static void judge_first_answers(struct pl_flow *flow)
+{
+    judge_answers(flow, overrule_and_found);
 }
 
 static void ask_named_regions(struct pl_flow *flow, pl_flow_step *step)
@@ -282,12 +348,10 @@ static void decide(struct pl_flow *flow)
         pl_flow_end(flow);
     else if (serves_meanwhile && table->global != NULL)
         pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), pl_flow_end);
-    else if (serves_meanwhile)
-        ask_named_regions(flow, found_or_give_way);
-    else if (table->global == NULL)
+    else if (!serves_meanwhile && table->global == NULL)
         pl_region_block(flow, pl_flow_end);
     else
-        ask_named_regions(flow, has_items ? found_replacement : join_or_found);
+        ask_named_regions(flow, has_items ? judge_first_answers : join_or_found);
 }
 
 /* A JOIN blocks a table that has no `regions`, and its node may have ended before it was done. */

@@ -15,6 +15,9 @@
  *
  * An undecided table is `joining` without an incarnation. It refuses clients, so it stays empty while it asks the others.
  * A local table with items serves clients while it asks. It founds the global table, or is detached if another region does that.
+ *
+ * A region may be storing its decision while another asks it. So nobody founds a table while another region has it locally and
+ * wants to found it, and a table with items first overrules the undecided ones, whose decisions are then out of date (flow.h).
  */
 
 /** Begin the duties of the watch that are due. */

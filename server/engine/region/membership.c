@@ -73,12 +73,47 @@ static void answer_unless_outdated(struct pl_flow *flow)
     answer_view(flow);
 }
 
+static void answer_unless_created(struct pl_flow *flow)
+{
+    if (flow->calls->rc == PL_ENOTABLE)
+        answer_view(flow);
+    else if (flow->calls->rc == 0)
+        pl_flow_retry(flow);
+    else
+        pl_flow_fail_with(flow, flow->calls, pl_str(""));
+}
+
 static void count_and_answer(struct pl_flow *flow)
 {
-    if (flow->table != NULL && pl_message_flag(&flow->request, "count"))
+    const struct pl_region_view *asker = &((const struct request *)flow->state)->view;
+    bool counts = pl_message_flag(&flow->request, "count");
+
+    if (counts && flow->table != NULL) {
         pl_flow_survey(flow, false, answer_unless_outdated);
-    else
+    } else if (counts && (asker->wants_to_found || asker->is_undecided)) {
+        pl_flow_run(flow, (struct pl_region_request){ PL_REGION_STATUS });
+        pl_flow_then(flow, answer_unless_created);
+    } else {
         answer_view(flow);
+    }
+}
+
+/* A table that is being restored or migrated cannot store a decision, and has another version afterwards. */
+static bool is_overruled(struct pl_flow *flow)
+{
+    struct pl_reason why;
+
+    return pl_message_flag(&flow->request, "overrules") && pl_region_is_undecided(flow->table) &&
+           flow->table->origin.fill_id == 0 && pl_schema_check_may_be_global(flow->table, &why) == 0;
+}
+
+/* Any change gives the table a new version. Nothing reads `settings_at` of an undecided table, and no decision keeps it. */
+static void void_decision(struct pl_flow *flow)
+{
+    struct pl_global global = *flow->table->global;
+
+    global.settings_at.time_us++;
+    pl_flow_store(flow, &global, count_and_answer);
 }
 
 /* After KNOW all groups act on the list. An earlier change may be in the catalog here, but not yet there: storing it again waits. */
@@ -133,6 +168,10 @@ static void serve_view(struct pl_flow *flow, bool always_stores)
 
     if (request == NULL)
         return;
+    if (is_overruled(flow)) {
+        void_decision(flow);
+        return;
+    }
     if (!pl_region_has_incarnation(flow->table)) {
         count_and_answer(flow);
         return;

@@ -291,6 +291,8 @@ void pl_region_view_write(struct pl_flow *flow)
     }
     if (pl_region_wants_to_found(flow->regions, table))
         pl_message_put_flag(&flow->out, "founds", true);
+    if (pl_region_is_undecided(table))
+        pl_message_put_flag(&flow->out, "undecided", true);
     if (table->global != NULL && table->global->own != 0)
         write_global(&flow->out, table->global);
 }
@@ -301,6 +303,15 @@ void pl_region_view_exchange(struct pl_flow *flow, const char *word, struct pl_b
     pl_region_view_write(flow);
     if (counts)
         pl_message_put_flag(&flow->out, "count", true);
+    pl_flow_send(flow, region);
+}
+
+void pl_region_view_overrule(struct pl_flow *flow, struct pl_bytes region)
+{
+    pl_flow_begin_request(flow, "SYNC", region);
+    pl_region_view_write(flow);
+    pl_message_put_flag(&flow->out, "count", true);
+    pl_message_put_flag(&flow->out, "overrules", true);
     pl_flow_send(flow, region);
 }
 
@@ -356,6 +367,7 @@ int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message,
         .has_module = pl_message_has(message, "module"),
         .is_attached = pl_message_has(message, "attached"),
         .wants_to_found = pl_message_has(message, "founds"),
+        .is_undecided = pl_message_has(message, "undecided"),
         .keys = pl_message_text(message, "keys"),
         .definition_hash = pl_message_number(message, "module", UINT64_MAX),
         .code_hash = pl_message_number(message, "code", UINT64_MAX),

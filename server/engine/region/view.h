@@ -12,6 +12,7 @@ struct pl_region_view {
     bool exists;
     bool has_module, is_attached; /* a module defines the table, or only adds functions */
     bool wants_to_found;          /* see pl_region_wants_to_found() */
+    bool is_undecided;            /* see lifecycle.h; releases up to 0.6.0 do not say */
     struct pl_global global;      /* `own` is 0 unless it has joined or founded a global table */
     struct pl_bytes keys;
     uint64_t definition_hash, code_hash; /* the second is 0 if a spare has answered */
@@ -38,6 +39,9 @@ int pl_region_view_of(struct pl_flow *flow, struct pl_bytes region, struct pl_re
 
 /** Send the own view to `region`, which answers with its own. `word` is SYNC or KNOW. */
 void pl_region_view_exchange(struct pl_flow *flow, const char *word, struct pl_bytes region, bool counts);
+
+/** The same with SYNC and a count. Before it answers, an undecided table there voids any decision that it has not stored yet. */
+void pl_region_view_overrule(struct pl_flow *flow, struct pl_bytes region);
 
 /** PL_EINVALID unless the flow's table has the keys of the view. */
 int pl_region_view_check_keys(const struct pl_flow *flow, const struct pl_region_view *view,
@@ -102,6 +106,12 @@ bool pl_region_wants_to_found(const struct pl_regions *regions, const struct pl_
 static inline bool pl_region_has_incarnation(const struct pl_table *table)
 {
     return table != NULL && table->global != NULL && table->global->own != 0;
+}
+
+/** `table` may be NULL. */
+static inline bool pl_region_is_undecided(const struct pl_table *table)
+{
+    return table != NULL && table->global != NULL && table->global->own == 0;
 }
 
 #endif
