@@ -49,7 +49,7 @@ struct pl_line_client {
     struct pl_tls *tls;
     enum phase phase;
     bool is_held, is_closing;
-    bool is_shut;         /* see pl_line_client_shut() */
+    bool is_shut; /* see pl_line_client_shut() */
 
     uint32_t address;              /* the index of the one in use */
     unsigned replacements;         /* of the options, when this connection was accepted */
