@@ -1,4 +1,5 @@
 --- A single server whose clock steps, or is wrong at the start.
+local eventually = require "eventually"
 local recovery = require "recovery"
 local server = require "server"
 local surroundings = require "surroundings"
@@ -315,6 +316,7 @@ describe("a server with a wrong clock", function()
       start(3600)
       db:must 'PUT Things {"Id":2}' -- by the clock of the next start, this is in the future
       start(60)
+      eventually("the gap is found", function() return server.execute("cat " .. folder .. "/log"):find "has a gap" end)
       start(7200)
       if is_online then run("backup saved --connect " .. db.node.address) end
       db:stop()

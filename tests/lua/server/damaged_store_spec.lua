@@ -399,7 +399,7 @@ describe("a damaged store #direct", function()
   end)
 
   it("is salvaged without a migration's progress, and counts its error only once", function()
-    local function has_stopped() return client:ask "STATS Notes":find "refused%-1" end
+    local function has_stopped() return client:ask "DESCRIBE Notes":find "refused%-1" end
     write_module ""
     start(data, "--runs", "off", "--scripts", folder .. "/tables")
     says(client:ask 'PUT Notes {"Id":1}', "OK")
