@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/wire.h"
 
+#include "model/filter_check.h"
 #include "model/refusal.h"
 #include "model/vector/hits.h"
 #include "model/wire_format.h"
@@ -254,7 +255,7 @@ static const struct pl_wire_field result_fields[] = {
       .operations = OP(DESCRIBE) },
     { MEMBER(reply.crosses_groups), .max = 1 },
     { MEMBER(reply.text), PL_WIRE_BYTES,
-      .operations = OP(DESCRIBE) | OP(CALL) | OP(SEARCH) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
+      .operations = OP(DESCRIBE) | OP(CALL) | OP(SEARCH) | WALKS | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
     { MEMBER(reply.is_verbatim), .max = 1 },         /* only with PL_FEATURE_LIBRARY_2 */
@@ -448,7 +449,7 @@ int pl_wire_read_reply(struct pl_bytes bytes, const struct pl_tables *tables, st
         forget_results(op);
         return rc;
     }
-    rc = take_rows(&rows, op, true);
+    rc = pl_filter_check_has_questions(op) ? 0 : take_rows(&rows, op, true);
     if (rc != 0)
         op->reply = (struct pl_reply){ .rc = rc };
     return 0;

@@ -1,6 +1,7 @@
 add_library(pl_daemon_forward STATIC
   broadcast.c
   call_key.c
+  filter_check.c
   key_predictor.c
   leg.c
   relayed.c

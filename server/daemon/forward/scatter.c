@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/scatter.h"
 
+#include "daemon/forward/filter_check.h"
 #include "daemon/forward/leg.h"
 #include "daemon/forward/ring_search.h"
 #include "daemon/forward/ring_walk.h"
+#include "model/filter_check.h"
 #include "node/router/describe.h"
 #include "node/router/gather.h"
 
@@ -36,6 +38,8 @@ static void end(struct scatter *scatter)
         scatter->op->asked.walk = scatter->walk->asked;
         pl_table_unref(scatter->walk->table);
     }
+    if (pl_filter_check_accepts_questions(scatter->op))
+        pl_filter_check_accept_questions(scatter->op, false);
     if (scatter->op->reply.rc == PL_ENOTLEADER)
         scatter->op->reply.rc = PL_ECLOSED;
     scatter->loop->scatters--;
@@ -49,7 +53,10 @@ static void finish(struct scatter *scatter)
 
 static void single_done(struct pl_leg *leg)
 {
-    finish(leg->owner);
+    if (pl_filter_check_has_questions(leg->op))
+        pl_filter_check_run(leg);
+    else
+        finish(leg->owner);
 }
 
 /* ---- batches ------------------------------------------------------------------------------------------ */
@@ -155,6 +162,10 @@ static void scan_done(struct pl_leg *leg)
     struct pl_reply *reply = &scatter->op->reply;
     struct pl_asked_walk *asked = &scatter->op->asked.walk;
 
+    if (pl_filter_check_has_questions(leg->op)) {
+        pl_filter_check_run(leg);
+        return;
+    }
     reply->count = walk->sum.count += reply->count;
     reply->scanned = walk->sum.scanned += reply->scanned;
     reply->capacity.table_halves = walk->sum.capacity.table_halves += reply->capacity.table_halves;
@@ -258,11 +269,19 @@ static void describe_done(struct pl_leg *leg)
 
 /* ---- the interface ------------------------------------------------------------------------------------ */
 
+static bool filters_index(const struct pl_operation *op)
+{
+    return (op->name == PL_OP_QUERY || op->name == PL_OP_SCAN) && op->asked.walk.index_name.len > 0 &&
+           (op->asked.filter_text.len > 0 || op->plan.filter != NULL);
+}
+
 static bool send_whole(struct scatter *scatter)
 {
     struct pl_operation *op = scatter->op;
     struct pl_leg *leg = &scatter->legs[0];
 
+    if (filters_index(op))
+        pl_filter_check_accept_questions(op, true);
     leg->op = op;
     leg->done = op->name == PL_OP_SCAN ? scan_done : op->name == PL_OP_DESCRIBE ? describe_done : single_done;
     if (leg->done == single_done)

@@ -8,6 +8,7 @@ add_library(pl_engine_execute STATIC
   dead_letter.c
   evaluate.c
   expiry.c
+  filter_check.c
   index.c
   index_preview.c
   index_vector.c

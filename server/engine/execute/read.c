@@ -2,11 +2,13 @@
 #include "engine/execute/read.h"
 
 #include "engine/execute/admission.h"
+#include "engine/execute/filter_check.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
 #include "engine/records/front.h"
 #include "engine/records/place.h"
 #include "model/expr/cost.h"
+#include "model/filter_check.h"
 #include "model/record.h"
 
 #include <stdlib.h>
@@ -71,8 +73,11 @@ static inline int answer_get(struct pl_operation *op, const struct pl_item *item
 static int read_one(struct pl_read_context *context, struct pl_operation *op)
 {
     struct pl_item item;
-    int rc = look_up(context, &op->plan.place, op->plan.read_set, &item);
+    int rc;
 
+    if (pl_filter_check_question(op).len > 0)
+        return pl_filter_check_answer(context->snapshot, op);
+    rc = look_up(context, &op->plan.place, op->plan.read_set, &item);
     return rc != 0 && rc != PL_ENOTFOUND ? rc : answer_get(op, rc == 0 ? &item : NULL);
 }
 
@@ -94,39 +99,6 @@ bool pl_read_filters_computed(const struct pl_operation *op)
            (!op->plan.walk.fetches_item || op->asked.walk.filters_entries);
 }
 
-/* The first attribute of the filter that `entry` lacks and `item` has. With no item, the first that it lacks. */
-static const struct pl_bytes *find_unseen(const struct pl_operation *op, struct pl_item entry,
-                                          const struct pl_item *item)
-{
-    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
-    struct pl_value value;
-
-    for (uint32_t i = 0; i < paths.count; i++) {
-        const struct pl_bytes *name = &paths.paths[i]->steps[0].name;
-
-        if (!pl_item_find(entry, *name, &value) &&
-            (item == NULL || (pl_item_find(*item, *name, &value) &&
-                              (value.type != PL_TYPE_NULL ||
-                               !pl_declared_types_is_optional(op->plan.table->attributes, *name)))))
-            return name;
-    }
-    return NULL;
-}
-
-int pl_read_check_filter(struct pl_operation *op, struct pl_read_row row)
-{
-    const struct pl_bytes *name = find_unseen(op, row.entry, &row.item);
-
-    if (name == NULL)
-        return 0;
-    return pl_operation_refuse(
-        op, PL_EINVALID,
-        "the filter tests %.*s, which an item has, but its entry in the index %.*s lacks: "
-        "return that attribute from project",
-        (int)pl_bytes_shortened(*name, PL_KEY_ATTRIBUTE_NAME_MAX).len, name->data,
-        (int)op->plan.index->name.len, op->plan.index->name.data);
-}
-
 /* ---- one row of a walk ------------------------------------------------------------------------------ */
 
 /* A walk in progress. */
@@ -139,14 +111,16 @@ struct walk {
     uint64_t size_bytes; /* evaluated so far, before the filter */
     uint64_t page_bytes; /* the same, plus the items that were fetched: this is what a page's limit counts */
     uint64_t fetched_halves;
-    uint64_t filter_cost;        /* since the last look at the clock */
-    uint64_t deadline_ns;        /* 0: there was no such look */
-    bool full;                   /* the page is */
-    bool checks_filter;          /* see check_filter() */
-    struct pl_bytes key, record; /* of the entry that is being visited */
+    uint64_t filter_cost;          /* since the last look at the clock */
+    uint64_t deadline_ns;          /* 0: there was no such look */
+    bool full;                     /* the page is */
+    bool checks_filter;            /* see check_filter() */
+    struct pl_checked_entry entry; /* that is being visited */
+    struct pl_buf questions;       /* for the sender: see model/filter_check.h */
 };
 
 enum { GO_ON = 0, STOP = 1 };
+enum { QUESTIONS_BYTES_MAX = 2 << 20 }; /* they end a page too */
 
 int pl_read_locate_item(const struct pl_table *table, uint32_t partition_count, struct pl_item entry,
                         struct pl_arena *arena, struct pl_place *out)
@@ -178,30 +152,6 @@ static int fetch_item(struct walk *walk, struct pl_item entry, struct pl_item *o
     return rc != 0 ? rc : look_up(walk->context, &place, op->plan.read_set, out);
 }
 
-/* In a ring, an item of another group is not found, and its entry passes. */
-static int check_filter(struct walk *walk, struct pl_item entry)
-{
-    struct pl_operation *op = walk->op;
-    struct pl_read_row row = { .entry = entry };
-    struct pl_bytes newest;
-    struct pl_place place;
-    int rc;
-
-    if (find_unseen(op, entry, NULL) == NULL)
-        return 0;
-    rc = pl_read_locate_item(op->plan.table, walk->space.partition_count, entry, &walk->context->scratch,
-                             &place);
-    if (rc == 0)
-        rc = look_up(walk->context, &place, NULL, &row.item);
-    if (rc != 0 || find_unseen(op, entry, &row.item) == NULL)
-        return rc == PL_ENOTFOUND ? 0 : rc;
-    /* The item may be newer than the walk, and then so is its entry. */
-    rc = get_record(walk->context, walk->key, &newest);
-    if (rc != 0 || !pl_bytes_equal(newest, walk->record))
-        return rc == PL_ENOTFOUND ? 0 : rc;
-    return pl_read_check_filter(op, row);
-}
-
 static void add_key_attributes(struct pl_builder *b, const struct pl_key_attribute *attributes,
                                uint32_t count, const struct pl_key_schema *but, struct pl_item item)
 {
@@ -214,6 +164,49 @@ static void add_key_attributes(struct pl_builder *b, const struct pl_key_attribu
         pl_builder_name(b, attributes[i].name);
         pl_builder_value(b, value);
     }
+}
+
+/* As look_up(), but PL_EMOVED for an item of another group. The partition may move during the read. */
+static int look_up_own(struct pl_read_context *context, const struct pl_place *place, struct pl_item *out)
+{
+    uint16_t partition = pl_get_be16(place->key.data);
+    int owns = pl_filter_check_owns(context->snapshot, partition);
+    int rc = owns == 1 ? look_up(context, place, NULL, out) : 0;
+
+    if (rc == PL_ENOTFOUND)
+        owns = pl_filter_check_owns(context->snapshot, partition);
+    return owns == 1 ? rc : owns == 0 ? PL_EMOVED : owns;
+}
+
+static int check_filter(struct walk *walk, struct pl_item entry)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_read_row row = { .entry = entry };
+    struct pl_bytes newest;
+    struct pl_place place;
+    int rc;
+
+    if (pl_filter_check_find_unseen(op, entry, NULL) == NULL)
+        return 0;
+    walk->entry.item = entry;
+    rc = pl_read_locate_item(op->plan.table, walk->space.partition_count, entry, &walk->context->scratch,
+                             &place);
+    if (rc == 0)
+        rc = op->plan.index->global ? look_up_own(walk->context, &place, &row.item)
+                                    : look_up(walk->context, &place, NULL, &row.item);
+    if (rc == 0 && pl_filter_check_find_unseen(op, entry, &row.item) == NULL)
+        return 0;
+    if (rc == 0 && op->plan.index->global)
+        rc = pl_filter_check_queue(walk->context, &walk->entry, &place);
+    if (rc == PL_EMOVED)
+        return pl_filter_check_ask(walk->context, op, &walk->entry, &place, &walk->questions);
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    /* The item may be newer than the walk, and then so is its entry. */
+    rc = get_record(walk->context, walk->entry.place.key, &newest);
+    if (rc != 0 || !pl_bytes_equal(newest, walk->entry.record))
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    return pl_read_check_filter(op, row);
 }
 
 /* Where the next page starts: the keys of the last item evaluated, the index's and the table's. */
@@ -304,7 +297,8 @@ static int visit(struct walk *walk, struct pl_item entry)
     }
     if ((walk->asked->limit > 0 && op->reply.scanned >= walk->asked->limit) ||
         walk->page_bytes >= PL_READ_PAGE_BYTES_MAX ||
-        (op->plan.filter != NULL && has_filtered_too_long(walk, item))) {
+        (op->plan.filter != NULL &&
+         (walk->questions.len >= QUESTIONS_BYTES_MAX || has_filtered_too_long(walk, item)))) {
         walk->full = true;
         rc = may_go_on(op) ? remember_last(walk, entry) : STOP;
         return rc != 0 || walk->asked->looks_ahead ? rc : STOP;
@@ -377,6 +371,7 @@ static int visit_bucket(struct walk *walk, struct pl_bytes record)
     for (i = 0; i < count && rc == GO_ON; i++) {
         const struct pl_record_entry *at = &entries[walk->asked->descending ? count - 1 - i : i];
 
+        walk->entry.place.full = at->full_key;
         /* The same bucket may hold another partition key with the same digest. */
         if (pl_bytes_has_prefix(at->full_key, walk->op->plan.pk))
             rc = visit_tail(
@@ -393,8 +388,8 @@ static inline int visit_record(struct walk *walk, struct pl_bytes key, struct pl
 {
     struct pl_item item;
 
-    walk->key = key;
-    walk->record = record;
+    walk->entry.place.key = key;
+    walk->entry.record = record;
     if (!pl_record_read_single(record, &item))
         return visit_bucket(walk, record);
     return visit_tail(walk, pl_bytes(key.data + prefix_len, key.len - prefix_len), item);
@@ -723,11 +718,13 @@ static int scan_record(struct walk *walk, struct pl_bytes key, struct pl_bytes r
     bool at_start = pl_bytes_equal(key, start->key);
     int rc = pl_record_open(record, &cursor);
 
-    walk->key = key;
-    walk->record = record;
+    walk->entry.place.key = key;
+    walk->entry.record = record;
     while (rc == GO_ON && pl_record_next(&cursor, &entry)) {
         if (at_start && (!cursor.bucket || pl_bytes_compare(entry.full_key, start->full) <= 0))
             continue;
+        if (cursor.bucket)
+            walk->entry.place.full = entry.full_key;
         rc = visit(walk, entry.item);
     }
     return rc;
@@ -875,6 +872,8 @@ static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
         rc = scan(&walk);
     else
         rc = op->plan.read_set == NULL ? query(&walk, NULL) : query_in_transaction(&walk);
+    if (walk.checks_filter)
+        rc = pl_filter_check_end(op, &walk.questions, rc);
     op->reply.page_bytes = (uint32_t)walk.page_bytes;
     return rc != 0 ? rc : charge(&walk);
 }

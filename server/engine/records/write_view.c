@@ -7,7 +7,8 @@ enum pl_inflight_found pl_write_view_overlaid(const struct pl_write_view *view, 
     enum pl_inflight_found found = PL_INFLIGHT_UNKNOWN;
 
     for (; view != NULL && found == PL_INFLIGHT_UNKNOWN; view = view->under)
-        found = pl_inflight_get(view->inflight, key, out);
+        if (view->inflight != NULL) /* a reader's view has only a snapshot */
+            found = pl_inflight_get(view->inflight, key, out);
     return found;
 }
 

@@ -106,7 +106,7 @@ static int keep_row(struct pl_result_page *page, const struct row *found)
     if (pl_result_page_keep(arena, &row.position) != 0 ||
         pl_result_page_keep(arena, &row.read.entry.bytes) != 0)
         return PL_ENOMEM;
-    if (!page->parsed.plan.walk.fetches_item)
+    if (!page->parsed.plan.walk.fetches_item && !page->checks_filter)
         row.read.item = row.read.entry;
     else if (pl_result_page_keep(arena, &row.read.item.bytes) != 0)
         return PL_ENOMEM;
@@ -243,8 +243,8 @@ static int open_rows(struct pl_result_page *page)
 {
     const struct pl_asked_walk *walk = &page->request->asked.walk;
 
-    page->checks_filter = pl_read_filters_computed(&page->parsed) && !page->parsed.plan.index->global;
-    page->parsed.plan.walk.fetches_item |= page->checks_filter;
+    page->checks_filter = pl_read_filters_computed(&page->parsed);
+    page->parsed.plan.walk.fetches_item |= page->checks_filter && !page->parsed.plan.index->global;
     page->parsed.row = pass_on;
     page->stored.row = take_stored;
     page->stored.plan.read_set = page->request->plan.read_set;
