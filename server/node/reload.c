@@ -54,8 +54,8 @@ static void finish_reload(struct pl_attachment_job *job)
 static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, switching);
-    int rc = pl_reload_trials_check_edition(
-        shard, reload->scripts.script, pl_buf_view(&reload->scripts.packed), pl_operation_why(&reload->op));
+    int rc = pl_reload_trials_check_rules(shard, reload->scripts.script, pl_buf_view(&reload->scripts.packed),
+                                          pl_operation_why(&reload->op));
 
     pl_reload_gate_begin(&reload->host->reload_gate);
     if (rc == 0)

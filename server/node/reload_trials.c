@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/reload_trials.h"
 
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/script_modules.h"
 #include "engine/shard/migrations.h"
 #include "model/json/tree.h"
@@ -129,12 +129,12 @@ static struct pl_bytes find_others(const struct report *r, const struct pl_table
     return (struct pl_bytes){ 0 };
 }
 
-static int refuse_edition_error(const struct report *r, const struct pl_trial *trial)
+static int refuse_rule_error(const struct report *r, const struct pl_trial *trial)
 {
     const struct pl_reason *error =
-        trial->edition_errors.items > 0 ? &trial->edition_errors.error : &trial->migration.error;
+        trial->rule_errors.items > 0 ? &trial->rule_errors.error : &trial->migration.error;
 
-    if (trial->before == trial->after || (trial->edition_errors.items == 0 && !pl_edition_has_raised(error)))
+    if (trial->before == trial->after || (trial->rule_errors.items == 0 && !pl_rules_has_raised(error)))
         return 0;
     pl_reason_set(r->why, PL_ECONFIG, "the table %.*s has an item for which its module would fail: %s",
                   (int)trial->after->name.len, trial->after->name.data, error->text);
@@ -155,7 +155,7 @@ static int try_table(const struct report *r, const struct pl_table *before, cons
         if (r->samples != NULL && (trial.tried > 0 || rc == 1))
             add_sample(r, &trial, rc == 1);
         if (rc >= 0)
-            rc = refuse_edition_error(r, &trial);
+            rc = refuse_rule_error(r, &trial);
     }
     pl_trial_deinit(&trial);
     return rc < 0 ? rc : 0;
@@ -202,8 +202,8 @@ static bool is_defined_in_file(const struct pl_script *script, struct pl_bytes t
     return false;
 }
 
-int pl_reload_trials_check_edition(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                                   struct pl_reason *why)
+int pl_reload_trials_check_rules(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                                 struct pl_reason *why)
 {
     struct report r = { .shard = shard, .script = script, .why = why };
     struct pl_logger silent = { 0 };

@@ -14,7 +14,7 @@ int pl_reload_trials_write(struct pl_shard *shard, struct pl_script *script, con
                            struct pl_reason *why);
 
 /** Before a reload: look only for that PL_ECONFIG, in the items of this shard. `packed` has the texts of `script`. */
-int pl_reload_trials_check_edition(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
-                                   struct pl_reason *why);
+int pl_reload_trials_check_rules(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                                 struct pl_reason *why);
 
 #endif

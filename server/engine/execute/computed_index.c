@@ -3,7 +3,7 @@
 
 #include "engine/records/bucket.h"
 #include "engine/records/change.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 
 #define LIST_NAME pl_bytes("", 1)
 
@@ -378,5 +378,5 @@ int pl_computed_index_release(const struct pl_index_work *work, const struct pl_
 
 bool pl_computed_index_keeps_entries_after(const struct pl_reason *error)
 {
-    return pl_edition_has_raised(error);
+    return pl_rules_has_raised(error);
 }

@@ -12,7 +12,7 @@
 #include "engine/execute/read_set.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "model/json/json.h"
 #include "model/matched_words.h"
@@ -89,11 +89,11 @@ bool pl_migrate_is_raw(const struct pl_table_script *module, struct pl_bytes nam
 /* `cause` is the text of `error`. A reload's trial asks whether that is the error of a rule. */
 static int reject_for_error(struct run *run, const char *cause, const struct pl_reason *error)
 {
-    bool is_of_edition = pl_edition_has_raised(error);
+    bool is_of_rule = pl_rules_has_raised(error);
     int rc = reject(run, cause);
 
-    if (is_of_edition)
-        pl_edition_flag_error(run->why);
+    if (is_of_rule)
+        pl_rules_flag_error(run->why);
     return rc;
 }
 

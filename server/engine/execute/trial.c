@@ -3,7 +3,7 @@
 
 #include "engine/execute/computed_index.h"
 #include "engine/execute/unique.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
@@ -181,8 +181,8 @@ static int try_index(const struct visit *v, const struct pl_index *index, struct
     rc = pl_index_entry_of(&work, index, &v->new, &entry, &why);
     if (rc != 0 && rc != PL_ENOTFOUND && !pl_index_cannot_take(rc))
         return rc;
-    if (rc == PL_ESCRIPT && pl_edition_has_raised(&why))
-        count(v, &v->trial->edition_errors, &why);
+    if (rc == PL_ESCRIPT && pl_rules_has_raised(&why))
+        count(v, &v->trial->rule_errors, &why);
     if (pl_index_cannot_take(rc) &&
         index->vector == NULL) /* a vector index ignores updates of other attributes */
         count(v, &found->refuse_updates, &why);

@@ -3,7 +3,7 @@
 
 #include "base/fields.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/program.h"
@@ -66,7 +66,7 @@ static int run_closure(struct call *call, lua_CFunction body)
     program->log = call->functions->log;
     rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
     if (rc == PL_ESCRIPT && program->rules.has_raised)
-        pl_edition_flag_error(call->why);
+        pl_rules_flag_error(call->why);
     program->writer = outer_writer;
     program->rules = outer_rules;
     if (call->batch != NULL && db->callbacks->aborted != NULL && *db->callbacks->aborted)
@@ -120,7 +120,7 @@ static int run(struct call *call, lua_CFunction body)
     if (rc == PL_ESCRIPT)
         explain_failure(call);
     if (rc == PL_ESCRIPT && pl_sandbox_rules(f->sandbox)->has_raised)
-        pl_edition_flag_error(call->why);
+        pl_rules_flag_error(call->why);
     return rc != 0 ? rc : call->rc;
 }
 
@@ -384,8 +384,8 @@ static int project_body(lua_State *L)
     const struct pl_table *table = call->functions->module->table;
 
     if (table->indexes[call->index].input_count > 0) {
-        pl_edition_rules(L)->table = table;
-        pl_edition_rules(L)->index = &table->indexes[call->index];
+        pl_rules_of_run(L)->table = table;
+        pl_rules_of_run(L)->index = &table->indexes[call->index];
     }
     lua_settop(L, 0);
     push_function(L, call, call->function);
@@ -728,7 +728,7 @@ static void push_arguments(lua_State *L, const struct call *call)
 /* The arguments are on top of the stack. */
 static void watch_undeclared_reads(lua_State *L, const struct call *call)
 {
-    struct pl_rules *rules = pl_edition_rules(L);
+    struct pl_rules *rules = pl_rules_of_run(L);
 
     rules->args = &call->declared_args;
     rules->args_table = lua_topointer(L, -1);

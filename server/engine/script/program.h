@@ -4,7 +4,7 @@
 
 #include "engine/script/db/bind_db.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/modules/module.h"
 
 /**

@@ -2,8 +2,8 @@
 #include "engine/script/script.h"
 
 #include "base/feature.h"
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/repairs.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/modules/foreign_additions.h"
 #include "engine/script/modules/module.h"
@@ -569,7 +569,7 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
     if (error.text[0] != '\0' && rc != PL_ENOMEM) {
         pl_script_redact(table->script, &error);
         rc = pl_reason_set(why, PL_ESCRIPT, "%s", error.text);
-        pl_edition_flag_error(why);
+        pl_rules_flag_error(why);
     }
     return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
 }

@@ -10,6 +10,7 @@ local RETIRED = {
   { "\\bpark", "server/storage server/node/router server/daemon/rpc", "cold: only a call in db:wait is parked" },
   { "pl_deadline(_(in|passed|cond_init|begin|extend))?\\b", "server lua", "timed wait, or a function's time limit" },
   { "deadline", "server/engine/script/sandbox", "time limit: a deadline is an attempt's last time to commit" },
+  { "pl_edition_|edition\\.h|edition_error|(check|of)_edition", "server lua", "rules, as in diagnostics/rules.h" },
 }
 
 local is_old = {}

@@ -4,7 +4,7 @@
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
 #include "model/call_wait.h"
@@ -239,10 +239,10 @@ static int read_absent_method(lua_State *L)
         lua_pushliteral(L, "db is not a list: " ARGUMENTS);
         return lua_error(L);
     }
-    if (lua_type(L, 2) != LUA_TSTRING || pl_edition_is_in_rock(L))
+    if (lua_type(L, 2) != LUA_TSTRING || pl_rules_is_in_rock(L))
         return 0;
-    return pl_edition_raise(L, "db has no method or field ", lua_tostring(L, 2),
-                            ": check the name; " ARGUMENTS);
+    return pl_rules_raise(L, "db has no method or field ", lua_tostring(L, 2),
+                          ": check the name; " ARGUMENTS);
 }
 
 void pl_db_guard_methods(lua_State *L)
@@ -272,8 +272,8 @@ static int64_t check_time_ms(lua_State *L, int arg)
         ms++;
     luaL_argcheck(L, !isnan(ms), arg, "the time is not a number");
     if (ms > 0 && ms < earliest_ms)
-        pl_edition_raise(L, "db:wait takes a time, and this one is in 1970", "",
-                         ": to wait for N seconds, use db:wait(perilune.now() + N)");
+        pl_rules_raise(L, "db:wait takes a time, and this one is in 1970", "",
+                       ": to wait for N seconds, use db:wait(perilune.now() + N)");
     return ms < 1 ? 1 : (int64_t)(ms < latest_ms ? ms : latest_ms);
 }
 

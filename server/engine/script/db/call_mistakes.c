@@ -2,7 +2,7 @@
 #include "engine/script/db/call_mistakes.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "model/expr/mistakes.h"
 
 #include <xxhash.h>
@@ -25,7 +25,7 @@ int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *opti
         return rc;
     pl_reason_set(&message, 0, "%s: %s", option, mistake.text);
     if (rc == PL_CONDITION_MISTAKE)
-        return pl_edition_raise(L, message.text, "", "");
+        return pl_rules_raise(L, message.text, "", "");
     pl_diagnostics_warn_caller(L, message.text);
     return 0;
 }
@@ -41,11 +41,11 @@ void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, 
         "%s: \"%.*s\" is one name here, and not a path: use the string \"%s%.*s%s\" instead of a table. "
         "If it is one name, write #name in that string, and pass it in names",
         field, (int)name.len, name.data, before, (int)name.len, name.data, after);
-    pl_edition_raise(L, message.text, "", "");
+    pl_rules_raise(L, message.text, "", "");
 }
 
 void pl_call_refuse_on_failure(lua_State *L)
 {
-    pl_edition_raise(L, "on_failure has no effect on a write that nothing checks", "",
-                     ": add a condition, or capacity = {} if only before_write can refuse it");
+    pl_rules_raise(L, "on_failure has no effect on a write that nothing checks", "",
+                   ": add a condition, or capacity = {} if only before_write can refuse it");
 }

@@ -4,7 +4,7 @@
 #include "base/feature.h"
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_mistakes.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/library_proxy.h"
 #include "engine/script/values/bind_contents.h"
@@ -537,8 +537,8 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
     if (has_defaults) /* they serve many calls, so one without effect here is no mistake */
         return check_segment(L, index, call);
     if (call->op->asked.condition_args != NULL && call->op->asked.condition_name.len == 0)
-        pl_edition_raise(L, "args is ignored without a named condition", "",
-                         ": add condition = \"@name\", or use values");
+        pl_rules_raise(L, "args is ignored without a named condition", "",
+                       ": add condition = \"@name\", or use values");
     if (has_on_failure && pl_write_is_blind(call->op) && !call->is_of_program)
         pl_call_refuse_on_failure(L);
     return check_segment(L, index, call);

@@ -4,7 +4,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
@@ -24,8 +24,8 @@ static void refuse_empty_where(lua_State *L)
 {
     lua_pushnil(L);
     if (lua_next(L, -2) == 0)
-        pl_edition_raise(L, "where is empty", "",
-                         ": check whether its value is nil. To search all items, leave out where");
+        pl_rules_raise(L, "where is empty", "",
+                       ": check whether its value is nil. To search all items, leave out where");
     lua_pop(L, 2);
 }
 

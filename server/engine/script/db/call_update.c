@@ -4,7 +4,7 @@
 #include "engine/script/db/call_mistakes.h"
 #include "engine/script/db/call_options.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_flat.h"
 #include "engine/script/values/bind_item.h"
@@ -146,8 +146,8 @@ static int write_clause(lua_State *L, const struct clause *clause, struct writer
     int rc = read_names(L, clause, w, names, &count);
 
     if (rc == 0 && count == 0 && clause == &clauses[PL_ACTION_ADD])
-        pl_edition_raise(L, "update: nothing is added", "",
-                         ": check whether the number is nil, or leave out add");
+        pl_rules_raise(L, "update: nothing is added", "",
+                       ": check whether the number is nil, or leave out add");
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         if (pl_name_looks_like_path(names[i]))
             pl_call_report_path(L, clause->field, names[i], clause->word, clause->example);
@@ -184,9 +184,9 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
     if (rc != 0)
         return rc;
     if (w.count == 0)
-        pl_edition_raise(L, "update: nothing is changed, because Lua drops a field that is nil", "",
-                         ": to remove an attribute, use remove = { \"Name\" }. If there is no change, leave "
-                         "out the update");
+        pl_rules_raise(L, "update: nothing is changed, because Lua drops a field that is nil", "",
+                       ": to remove an attribute, use remove = { \"Name\" }. If there is no change, leave "
+                       "out the update");
     asked->update_text = pl_arena_copy(&call->op->arena, pl_bytes(w.text, w.len));
     return asked->update_text.data == NULL ? PL_ENOMEM : 0;
 }

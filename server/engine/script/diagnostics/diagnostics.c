@@ -2,9 +2,9 @@
 #include "engine/script/diagnostics/diagnostics.h"
 
 #include "engine/script/db/call_options.h"
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/hints.h"
 #include "engine/script/diagnostics/log_recent.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/library/bind_json.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox/sandbox.h"
@@ -167,9 +167,9 @@ static void check_surplus(lua_State *L, int arg)
     const char *option =
         lua_istable(L, arg) || pl_item_view_test(L, arg) != NULL ? find_option(L, arg) : NULL;
 
-    if (option != NULL && !pl_edition_is_in_rock(L))
-        pl_edition_raise(L, "too many arguments: the option ", option,
-                         " would be ignored, so check the place of the options");
+    if (option != NULL && !pl_rules_is_in_rock(L))
+        pl_rules_raise(L, "too many arguments: the option ", option,
+                       " would be ignored, so check the place of the options");
     lua_pushnil(L);
     if (lua_istable(L, arg) && lua_next(L, arg) != 0)
         pl_diagnostics_warn_caller(
@@ -271,7 +271,7 @@ void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
     size_t len = 0;
     lua_Debug line;
 
-    pl_edition_note_error(L);
+    pl_rules_note_error(L);
     out->position[0] = '\0';
     for (; len < sizeof out->calls && find_line(L, &level, &line); lines++) {
         if (lines == 0 && (!is_text || (!has_position(lua_tostring(L, 1)) && !is_raised_by_error(L))))

@@ -2,7 +2,7 @@
 #include "engine/script/diagnostics/spelling.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "model/declared_types.h"
 #include "model/item.h"
@@ -74,7 +74,7 @@ static bool warn_if_alike(lua_State *L, struct pl_bytes present)
 
     if (!pl_spelling_is_alike(absent, present))
         return false;
-    if (pl_edition_is_in_rock(L))
+    if (pl_rules_is_in_rock(L))
         return true;
     snprintf(rest, sizeof rest, " is nil, but there is a field %.*s: check the spelling", (int)present.len,
              present.data);
@@ -125,15 +125,15 @@ static int find_alike(lua_State *L)
 
 static int read_absent_argument(lua_State *L)
 {
-    const struct pl_rules *rules = pl_edition_rules(L);
+    const struct pl_rules *rules = pl_rules_of_run(L);
 
     if (rules == NULL || rules->args == NULL || lua_topointer(L, 1) != rules->args_table)
         return find_alike(L);
     if (lua_type(L, 2) == LUA_TSTRING &&
         pl_declared_types_find(*rules->args, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2))) == NULL &&
-        pl_edition_is_read_by_lua(L))
-        pl_edition_raise(L, "the argument ", lua_tostring(L, 2),
-                         " is not declared: check the spelling, or add it to args");
+        pl_rules_is_read_by_lua(L))
+        pl_rules_raise(L, "the argument ", lua_tostring(L, 2),
+                       " is not declared: check the spelling, or add it to args");
     return 0;
 }
 
@@ -141,14 +141,14 @@ static int read_absent_argument(lua_State *L)
 static int read_absent_nested_argument(lua_State *L)
 {
     const struct pl_value_type *type = lua_touserdata(L, lua_upvalueindex(2));
-    const struct pl_rules *rules = pl_edition_rules(L);
+    const struct pl_rules *rules = pl_rules_of_run(L);
 
     if (rules != NULL && lua_topointer(L, lua_upvalueindex(1)) == rules->args_table &&
         lua_type(L, 2) == LUA_TSTRING &&
         pl_value_type_field(type, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2))) == NULL &&
-        pl_edition_is_read_by_lua(L))
-        pl_edition_raise(L, "the field ", lua_tostring(L, 2),
-                         " of an argument is not declared: check the spelling, or add it to fields");
+        pl_rules_is_read_by_lua(L))
+        pl_rules_raise(L, "the field ", lua_tostring(L, 2),
+                       " of an argument is not declared: check the spelling, or add it to fields");
     return 0;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/modules/module.h"
 
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/load_checks.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/modules/closure_hash.h"
 #include "engine/script/modules/require.h"
@@ -256,7 +256,7 @@ static int read_definition(lua_State *L, struct run *run)
 
     if (rc != 0)
         return rc;
-    rc = pl_edition_take(run->definition, &why);
+    rc = pl_rules_drop_edition(run->definition, &why);
     if (rc == 0)
         rc = pl_routines_take(run->definition, &run->module->routines, &why);
     if (rc == 0)

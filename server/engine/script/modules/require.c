@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/modules/require.h"
 
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/hints.h"
 #include "engine/script/diagnostics/lint.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/library/stand_ins.h"
 #include "engine/script/modules/compile.h"
 #include "engine/script/modules/module.h"
@@ -179,7 +179,7 @@ static int run_file(lua_State *L, const struct pl_lua_file *file, const char *na
 {
     struct loader *loader = loader_of(L);
     struct running running = { .file = file, .outer = loader->running };
-    struct pl_rules *current = pl_edition_rules(L), outer_rules = *current;
+    struct pl_rules *current = pl_rules_of_run(L), outer_rules = *current;
     unsigned outer_draws;
     int status;
 

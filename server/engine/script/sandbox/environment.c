@@ -3,8 +3,8 @@
 
 #include "engine/script/db/bind_db.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/hints.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/library/bind_string.h"
 #include "engine/script/library/bind_table.h"
 #include "engine/script/library/bind_utf8.h"
@@ -316,7 +316,7 @@ static int setting(lua_State *L)
     struct pl_bytes name, value;
 
     name.data = luaL_checklstring(L, 1, &name.len);
-    pl_edition_forbid_in_project(L, "a setting");
+    pl_rules_forbid_in_project(L, "a setting");
     if (pl_script_settings_get(pl_sandbox_limits(pl_sandbox_of(L))->settings, name, &value))
         lua_pushlstring(L, value.data, value.len);
     else

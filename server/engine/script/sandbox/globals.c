@@ -2,8 +2,8 @@
 #include "engine/script/sandbox/globals.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
 #include "engine/script/diagnostics/hints.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/modules/source.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/sandbox/variables.h"
@@ -103,9 +103,9 @@ static int assign(lua_State *L)
 {
     int variables = lua_upvalueindex(1), saved = lua_upvalueindex(2);
 
-    if (pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(3)))
-        pl_edition_raise(L, "a call cannot assign the global variable ",
-                         lua_isstring(L, 2) ? lua_tostring(L, 2) : "?", ": declare it with local");
+    if (pl_rules_of_run(L)->module == lua_touserdata(L, lua_upvalueindex(3)))
+        pl_rules_raise(L, "a call cannot assign the global variable ",
+                       lua_isstring(L, 2) ? lua_tostring(L, 2) : "?", ": declare it with local");
     lua_pushvalue(L, 2);
     lua_rawget(L, variables);
     lua_pushvalue(L, 2);
@@ -130,10 +130,10 @@ static int refuse_undefined(lua_State *L)
 {
     const char *hint;
 
-    if (lua_type(L, 2) != LUA_TSTRING || !pl_edition_is_read_by_lua(L))
+    if (lua_type(L, 2) != LUA_TSTRING || !pl_rules_is_read_by_lua(L))
         return 0;
     hint = pl_hints_for_global(L, lua_tostring(L, 2));
-    return pl_edition_raise(
+    return pl_rules_raise(
         L, "the variable ", lua_tostring(L, 2),
         hint != NULL ? lua_pushfstring(L, " is not defined: %s", hint)
                      : " is not defined: check the spelling, or declare it with local above this function");
@@ -142,7 +142,7 @@ static int refuse_undefined(lua_State *L)
 /* __index of the variables of a module's file, which is its upvalue. */
 static int read_undefined(lua_State *L)
 {
-    return pl_edition_rules(L)->module == lua_touserdata(L, lua_upvalueindex(1)) ? refuse_undefined(L) : 0;
+    return pl_rules_of_run(L)->module == lua_touserdata(L, lua_upvalueindex(1)) ? refuse_undefined(L) : 0;
 }
 
 /* ---- the globals of a chunk. The upvalue of both metamethods has the names that it has assigned ---- */

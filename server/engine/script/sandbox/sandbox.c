@@ -2,7 +2,7 @@
 #include "engine/script/sandbox/sandbox.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/sandbox/free_lists.h"
 #include "engine/script/sandbox/stack_home.h"
@@ -696,7 +696,7 @@ void pl_sandbox_note_draw(lua_State *L, enum pl_sandbox_draw draw)
         return;
     s->draws |= draw;
     if (s->rules.project_error != NULL)
-        pl_edition_forbid_in_project(L, draw == PL_DRAW_RANDOM ? "a random value" : "the clock");
+        pl_rules_forbid_in_project(L, draw == PL_DRAW_RANDOM ? "a random value" : "the clock");
 }
 
 void pl_sandbox_note_incidental_draw(lua_State *L)

@@ -38,7 +38,7 @@ void pl_sandbox_free(struct pl_sandbox *sandbox);
 
 lua_State *pl_sandbox_state(const struct pl_sandbox *sandbox);
 struct pl_loan *pl_sandbox_loan(struct pl_sandbox *sandbox);
-/** The owner sets them before each call (edition.h). */
+/** The owner sets them before each call (rules.h). */
 struct pl_rules *pl_sandbox_rules(struct pl_sandbox *sandbox);
 const struct pl_clock *pl_sandbox_clock(const struct pl_sandbox *sandbox);
 

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_record.h"
@@ -163,7 +163,7 @@ void pl_contents_warn_inherited(lua_State *L, int index, const char *what)
     for (lua_pushnil(L); lua_next(L, top + 1) != 0; lua_pop(L, 1))
         if (lua_type(L, -2) == LUA_TSTRING && (first == NULL || strcmp(lua_tostring(L, -2), first) < 0))
             first = lua_tostring(L, -2);
-    if (!pl_edition_is_in_rock(L))
+    if (!pl_rules_is_in_rock(L))
         pl_diagnostics_warn_caller(
             L, lua_pushfstring(L, "%s: inherited fields are ignored, so assign %s in the table itself", what,
                                first != NULL ? first : "the elements"));
@@ -196,9 +196,9 @@ void pl_contents_refuse_misspelled(lua_State *L, int index, const char *const *n
         const char *similar =
             lua_type(L, key) == LUA_TSTRING ? find_similar(lua_tostring(L, key), names) : NULL;
 
-        if (similar != NULL && !pl_edition_is_in_rock(L))
-            pl_edition_raise(L, "the inherited field '", lua_tostring(L, key),
-                             lua_pushfstring(L, "' is unknown: did you mean '%s'?", similar));
+        if (similar != NULL && !pl_rules_is_in_rock(L))
+            pl_rules_raise(L, "the inherited field '", lua_tostring(L, key),
+                           lua_pushfstring(L, "' is unknown: did you mean '%s'?", similar));
     }
     lua_settop(L, top);
 }
@@ -249,7 +249,7 @@ bool pl_contents_are_hidden(lua_State *L, int index)
         are_hidden = type_of_metafield(L, index, "__pairs") != LUA_TNIL &&
                      type_of_metafield(L, index, "__newindex") != LUA_TNIL &&
                      !(lua_istable(L, -1) && is_empty(L, top + 1));
-        if (!are_hidden && seems_to_have_contents(L, index) && !pl_edition_is_in_rock(L))
+        if (!are_hidden && seems_to_have_contents(L, index) && !pl_rules_is_in_rock(L))
             pl_diagnostics_warn_caller(L,
                                        "a table without fields of its own counts as empty, whatever its "
                                        "metatable shows: use perilune.list { table.unpack(t) } for a list, "

@@ -2,7 +2,7 @@
 #include "engine/script/values/bind_item.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/library_proxy.h"
@@ -298,11 +298,11 @@ static int map_len(lua_State *L)
 {
     struct pl_item_view *view = check_view(L, 1, MAP_TYPE);
 
-    if (view->value.payload.len == 0 || !pl_edition_is_read_by_lua(L)) {
+    if (view->value.payload.len == 0 || !pl_rules_is_read_by_lua(L)) {
         lua_pushinteger(L, 0);
         return 1;
     }
-    if (pl_edition_is_new_place(L, "#"))
+    if (pl_rules_is_new_place(L, "#"))
         pl_diagnostics_warn(L, "# counts the attributes of a read-only map, but is 0 for any other map", "",
                             ": count with pairs, or ask perilune.type whether it is a list");
     pl_sandbox_charge(L, view->value.payload.len / SEARCH_DIVISOR);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_record.h"
 
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_stored.h"
@@ -49,13 +49,13 @@ static int push_raw_length(lua_State *L)
 
 static int length_of_record(lua_State *L)
 {
-    return pl_edition_is_in_rock(L) ? push_raw_length(L) : refuse_list_access(L);
+    return pl_rules_is_in_rock(L) ? push_raw_length(L) : refuse_list_access(L);
 }
 
 static void report(lua_State *L, const char *before, const char *name, const char *after)
 {
-    if (!pl_edition_is_in_rock(L))
-        pl_edition_raise(L, before, name, after);
+    if (!pl_rules_is_in_rock(L))
+        pl_rules_raise(L, before, name, after);
 }
 
 static void check_image(lua_State *L, const char *name)
@@ -77,7 +77,7 @@ static int read_absent_field(lua_State *L)
     const char *name = lua_type(L, 2) == LUA_TSTRING ? lua_tostring(L, 2) : NULL;
 
     if (name == NULL)
-        return lua_toboolean(L, lua_upvalueindex(2)) && !pl_edition_is_in_rock(L) ? refuse_list_access(L) : 0;
+        return lua_toboolean(L, lua_upvalueindex(2)) && !pl_rules_is_in_rock(L) ? refuse_list_access(L) : 0;
     if (strcmp(name, "old") == 0 || strcmp(name, "new") == 0) {
         check_image(L, name);
     } else if (strcmp(name, "id") == 0) {

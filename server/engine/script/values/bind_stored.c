@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_stored.h"
 
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_value.h"
 
@@ -14,13 +14,13 @@ static const char
 
 void pl_stored_check_absent(lua_State *L)
 {
-    const struct pl_rules *rules = pl_edition_rules(L);
+    const struct pl_rules *rules = pl_rules_of_run(L);
 
     if (rules != NULL && rules->index != NULL && lua_type(L, 2) == LUA_TSTRING &&
         !pl_index_has_input(rules->table, rules->index, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2))) &&
-        !pl_edition_is_in_rock(L))
-        pl_edition_raise(L, "project reads ", lua_tostring(L, 2),
-                         ", but the index's from lacks it: add it there");
+        !pl_rules_is_in_rock(L))
+        pl_rules_raise(L, "project reads ", lua_tostring(L, 2),
+                       ", but the index's from lacks it: add it there");
 }
 
 static int read_absent(lua_State *L)
@@ -104,7 +104,7 @@ static bool take_nulls(lua_State *L, struct pl_declared_types types, struct pl_b
 
 static bool is_in_partial_project(lua_State *L)
 {
-    const struct pl_rules *rules = pl_edition_rules(L);
+    const struct pl_rules *rules = pl_rules_of_run(L);
 
     return rules != NULL && rules->index != NULL;
 }

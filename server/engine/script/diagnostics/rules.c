@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/script/diagnostics/edition.h"
+#include "engine/script/diagnostics/rules.h"
 
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/modules/files.h"
@@ -18,7 +18,7 @@ static const char error_key;  /* in the registry: the last error that a rule has
 
 /* ---- the field -------------------------------------------------------------------------------------- */
 
-int pl_edition_take(cJSON *definition, struct pl_reason *why)
+int pl_rules_drop_edition(cJSON *definition, struct pl_reason *why)
 {
     const cJSON *edition = pl_json_get(definition, "edition"),
                 *triggers = pl_json_get(definition, "triggers");
@@ -39,7 +39,7 @@ int pl_edition_take(cJSON *definition, struct pl_reason *why)
 
 /* ---- runs ------------------------------------------------------------------------------------------- */
 
-struct pl_rules *pl_edition_rules(lua_State *L)
+struct pl_rules *pl_rules_of_run(lua_State *L)
 {
     struct pl_sandbox *sandbox = pl_sandbox_of(L);
 
@@ -55,9 +55,9 @@ static int level_of_line(lua_State *L, lua_Debug *out)
     return 0;
 }
 
-int pl_edition_raise(lua_State *L, const char *before, const char *name, const char *after)
+int pl_rules_raise(lua_State *L, const char *before, const char *name, const char *after)
 {
-    const struct pl_rules *rules = pl_edition_rules(L);
+    const struct pl_rules *rules = pl_rules_of_run(L);
     struct pl_bytes shown = pl_bytes_shortened(pl_str(name), NAME_SHOWN_MAX);
     lua_Debug line;
 
@@ -74,9 +74,9 @@ int pl_edition_raise(lua_State *L, const char *before, const char *name, const c
     return lua_error(L);
 }
 
-void pl_edition_note_error(lua_State *L)
+void pl_rules_note_error(lua_State *L)
 {
-    struct pl_rules *rules = pl_edition_rules(L);
+    struct pl_rules *rules = pl_rules_of_run(L);
 
     if (rules == NULL || rules->module == NULL)
         return;
@@ -86,7 +86,7 @@ void pl_edition_note_error(lua_State *L)
     lua_pop(L, 1);
 }
 
-void pl_edition_flag_error(struct pl_reason *why)
+void pl_rules_flag_error(struct pl_reason *why)
 {
     size_t len;
 
@@ -97,7 +97,7 @@ void pl_edition_flag_error(struct pl_reason *why)
     why->text[len + 1] = ERROR_FLAG;
 }
 
-bool pl_edition_has_raised(const struct pl_reason *why)
+bool pl_rules_has_raised(const struct pl_reason *why)
 {
     size_t len = why != NULL ? strlen(why->text) : 0;
 
@@ -110,7 +110,7 @@ static uint64_t hash_of_place(const lua_Debug *line, const char *kind)
                                 XXH3_64bits(kind, strlen(kind)) + (uint64_t)line->currentline);
 }
 
-bool pl_edition_is_new_place(lua_State *L, const char *kind)
+bool pl_rules_is_new_place(lua_State *L, const char *kind)
 {
     lua_Integer place;
     lua_Debug line;
@@ -132,11 +132,11 @@ bool pl_edition_is_new_place(lua_State *L, const char *kind)
     return is_new;
 }
 
-void pl_edition_forbid_in_project(lua_State *L, const char *what)
+void pl_rules_forbid_in_project(lua_State *L, const char *what)
 {
-    if (pl_edition_rules(L)->project_error != NULL)
-        pl_edition_raise(L, "project cannot use ", what,
-                         ", because an entry must depend only on its item: store the value in the item");
+    if (pl_rules_of_run(L)->project_error != NULL)
+        pl_rules_raise(L, "project cannot use ", what,
+                       ", because an entry must depend only on its item: store the value in the item");
 }
 
 static bool is_of_rock(const lua_Debug *line)
@@ -146,14 +146,14 @@ static bool is_of_rock(const lua_Debug *line)
     return strncmp(line->source, prefix, sizeof prefix - 1) == 0;
 }
 
-bool pl_edition_is_read_by_lua(lua_State *L)
+bool pl_rules_is_read_by_lua(lua_State *L)
 {
     lua_Debug line;
 
     return level_of_line(L, &line) == 1 && !is_of_rock(&line);
 }
 
-bool pl_edition_is_in_rock(lua_State *L)
+bool pl_rules_is_in_rock(lua_State *L)
 {
     lua_Debug line;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ENGINE_SCRIPT_DIAGNOSTICS_EDITION_H
-#define PL_ENGINE_SCRIPT_DIAGNOSTICS_EDITION_H
+#ifndef PL_ENGINE_SCRIPT_DIAGNOSTICS_RULES_H
+#define PL_ENGINE_SCRIPT_DIAGNOSTICS_RULES_H
 
 #include "base/bytes.h"
 #include "base/error.h"
@@ -27,41 +27,41 @@ struct pl_rules {
     struct pl_reason *project_error; /* while its `project` runs: gets a rule's error, even a caught one */
     const struct pl_index *index;    /* while its `project` runs, if it has `from`. Otherwise NULL */
     const struct pl_table *table;    /* of that index */
-    bool has_raised;                 /* out: the error that has ended the run came from pl_edition_raise() */
+    bool has_raised;                 /* out: the error that has ended the run came from pl_rules_raise() */
 };
 
 /**
  * Remove the field `edition` from a definition. It selects nothing, but its triggers keep the stored flag `atomic`, so that an
  * upgrade changes no definition. PL_EINVALID with a message that begins with the field's name, or PL_ENOMEM.
  */
-int pl_edition_take(struct cJSON *definition, struct pl_reason *why);
+int pl_rules_drop_edition(struct cJSON *definition, struct pl_reason *why);
 
 /** NULL in the own code of an embedding program. */
-struct pl_rules *pl_edition_rules(lua_State *L);
+struct pl_rules *pl_rules_of_run(lua_State *L);
 
 /** Raise the error of a rule at the running line. The message is the three texts in a row. */
-int pl_edition_raise(lua_State *L, const char *before, const char *name, const char *after);
+int pl_rules_raise(lua_State *L, const char *before, const char *name, const char *after);
 
 /** For a message handler, with the error at index 1: set `has_raised` of the rules. A script may have caught it, and raised it again. */
-void pl_edition_note_error(lua_State *L);
+void pl_rules_note_error(lua_State *L);
 
 /**
  * Flag the message in `why` as the error of a rule, and ask for that flag. `why` may be NULL. Like the details of a refusal
  * (model/refusal.h), the flag follows the end of the text. So assigning the struct keeps it, and pl_reason_set() removes it.
  */
-void pl_edition_flag_error(struct pl_reason *why);
-bool pl_edition_has_raised(const struct pl_reason *why);
+void pl_rules_flag_error(struct pl_reason *why);
+bool pl_rules_has_raised(const struct pl_reason *why);
 
 /** For a warning whose message has data in it: true once for each line of Lua and `kind`. May raise. */
-bool pl_edition_is_new_place(lua_State *L, const char *kind);
+bool pl_rules_is_new_place(lua_State *L, const char *kind);
 
 /** The running code is about to use `what`, such as "the clock". Raises in a `project`. */
-void pl_edition_forbid_in_project(lua_State *L, const char *what);
+void pl_rules_forbid_in_project(lua_State *L, const char *what);
 
 /** For a metamethod: true if the author's Lua code has caused it, and not a rock or a C function such as rawget. */
-bool pl_edition_is_read_by_lua(lua_State *L);
+bool pl_rules_is_read_by_lua(lua_State *L);
 
 /** True if the running line belongs to a rock. Libraries probe the tables that they get, and the author cannot change that. */
-bool pl_edition_is_in_rock(lua_State *L);
+bool pl_rules_is_in_rock(lua_State *L);
 
 #endif
