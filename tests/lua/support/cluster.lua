@@ -37,13 +37,16 @@ function cluster.close()
   if reports ~= "" then error(reports, 0) end
 end
 
+local was_given = {} -- ports on which a node may not listen yet
+
 -- A port below those that the kernel hands out, so that no other test is given it while its node is down.
 -- math.random() would give the same ports to specs that have the same seed.
 local function free_address()
   local random <close> = assert(io.open("/dev/urandom", "rb"))
   local sockets <close> = assert(io.open "/proc/net/tcp")
   local port = 12000 + string.unpack("I4", random:read(4)) % 20000
-  if sockets:read("a"):find((":%04X "):format(port)) then return free_address() end
+  if was_given[port] or sockets:read("a"):find((":%04X "):format(port)) then return free_address() end
+  was_given[port] = true
   return "127.0.0.1:" .. port
 end
 cluster.free_address = free_address
