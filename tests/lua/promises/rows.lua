@@ -39,6 +39,15 @@ local function key_of(db, name, item)
   return { Org = item.Org, Id = subject_of(db, name).definition.sort_key and item.Id or nil }
 end
 
+--- A `spoil` for a field that no longer has an effect. It replaces a text in the function at `path` instead.
+local function rewritten(path, pattern, replacement)
+  return function(db, name)
+    local owner, key = definitions.find(db.subjects[name].definition, path)
+    owner[key] = definitions.code((owner[key][1]:gsub(pattern, replacement)))
+    db:reload()
+  end
+end
+
 local function each(field, list)
   for i, element in ipairs(list) do list[i] = element[field] end
   return list
@@ -70,7 +79,8 @@ add("conditions", function(db, name)
   db.here:refuses("ConditionalCheckFailed", 'PUT %s {"Org":"a","Id":"a"} IF @agreed {"agreed":false}', name)
 end, { is_guard = true })
 
-add("edition", function(db, name) db.here:refuses("ConditionalCheckFailed", "CALL %s_careless", name) end)
+add("edition", function(db, name) db.here:refuses("ConditionalCheckFailed", "CALL %s_careless", name) end,
+  { spoil = rewritten("procedures.careless", "condition =", 'on_failure = "RETURN", %0') })
 
 add("attach", function(db, name) db.here:must("ALTER %s {}", name) end, { spoil = function(db, name)
   db.subjects[name].form, db.subjects[name].definition.attach = "module", nil
@@ -402,7 +412,7 @@ end)
 add("triggers.large.atomic", function(db, name)
   put(db, name, "large", "new")
   dead_letter(db, name, "large", "new")
-end)
+end, { spoil = rewritten("triggers.large.run", "10001", "1") })
 
 add("triggers.everywhere.from", function(db, name)
   db.there:must('PUT %s {"Org":"everywhere","Id":"new"}', name)

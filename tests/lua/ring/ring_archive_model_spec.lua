@@ -135,7 +135,7 @@ local function restore(at_ms)
   local function explain() return ("at %d: %s\n%s\n%s"):format(at_ms, said, table.concat(events, "\n"), store:log()) end
   if code ~= 0 or said:find "had faults" then error(explain()) end
   local found = {}
-  said = store:export("restored", "Things")
+  said = store:export("restored", "Things", true)
   for row in said:gmatch "[^\n]+" do found[tonumber(row:match '"Id":(%d+)')] = tonumber(row:match '"N":(%d+)') end
   if not fits(found, at_ms) then error(explain()) end
   server.remove(folder .. "/restored")

@@ -128,11 +128,12 @@ end
 --- The items of a table in a directory at rest, sorted, a line each.
 ---@param directory string
 ---@param name string
+---@param may_be_migrating? boolean accept the exit code of an export during a migration
 ---@return string
-function archive:export(directory, name)
+function archive:export(directory, name, may_be_migrating)
   local said, code = server.execute(("cd %s && %s export --data %s %s exported")
     :format(self.folder, server.program, directory, name))
-  assert(code == 0, said)
+  assert(code == (may_be_migrating and said:find "the migration %S+ is unfinished" and 3 or 0), said)
   said, code = server.execute(("LC_ALL=C sort %s/exported"):format(self.folder))
   assert(code == 0, said)
   return (said:gsub("\n$", ""))
