@@ -167,7 +167,7 @@ pl_schedule(lua/scripts/task_spec_with_newest_libcurl lua/server/webhooks_spec_w
             dynamo/copy/copy_with_newest_libcurl dynamo/copy/evidence_with_newest_libcurl RELEASE optimized)
 # They check packages as users get them, without the sanitizers' libraries.
 pl_schedule(lua/repository/package_spec lua/repository/rocks_spec RELEASE optimized)
-# It plants its crashes by replacing a function of Lua's shared library, which the sanitized server does not use.
+# It plants its crashes by replacing a function of the C library, which the sanitizers replace too.
 pl_schedule(lua/cluster/crash_spec RELEASE optimized)
 # Other steps of a release contain these.
 pl_schedule(mutant/ compatibility/ lint/clang-tidy-changed lint/clang-tidy-submitted RELEASE none)

@@ -26,7 +26,6 @@ async function createOrders({ client }) {
 }
 
 const assertGuarded = ({ client }) => refuses(client, "PutItem", { TableName, Item: { id: { S: "x" }, bad: { BOOL: true } } }, "WriteRejectedException");
-const logs = (server, pattern) => until(() => pattern.test(server.said.join("")));
 
 async function assertAttached(server, id) {
   await assertGuarded(server);
@@ -79,13 +78,11 @@ for (const [where, start] of [["one server", (flags) => startNode("--partitions"
     await assertAttached(restored, "directory");
   });
 
-test("a first module without attach names what it discards, before and when it is loaded", async (t) => {
+test("a first module without attach is refused, and names what it would discard", async (t) => {
   const scripts = folderWith({ "seen.lua": SEEN }), server = await startNode("--scripts", scripts);
-  const warning = /orders.lua lacks or changes its stream, ttl, deletion_protection, index ByWho\. .*attach = true/;
+  const refusal = /orders.lua:1: .* lacks or changes its stream, ttl, deletion_protection, index ByWho: .*attach = true/;
   t.after(() => server.stop());
   await createOrders(server);
   writeFileSync(join(scripts, "orders.lua"), 'return { table = "Orders", partition_key = "id:S" }');
-  assert.match(JSON.stringify(await must(server, "RELOAD CHECK")), warning);
-  await must(server, "RELOAD");
-  await logs(server, warning);
+  for (const request of ["RELOAD CHECK", "RELOAD"]) assert.match(JSON.stringify(await askOnce(server, request)), refusal);
 });

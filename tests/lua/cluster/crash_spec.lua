@@ -13,7 +13,7 @@ end
 local function billing(is_paused)
   return orders(([[triggers = { bill = { paused = %s, run = function(records, db)
     for _, record in ipairs(records) do
-      db:update("Bills", { Id = record.new.Id }, { add = { Times = 1, Length = #record.new.Note } })
+      db:update("Bills", { Id = record.new.Id }, { add = { Times = 1, Early = record.new.Note < "m" and 1 or 0 } })
     end
   end } }]]):format(is_paused))
 end
@@ -55,9 +55,9 @@ describe("a crash #direct", function()
     folder, nodes = cluster.open(function(_, line) return ("ulimit -c 0; exec env %s %s"):format(environment, line) end)
     server.execute(("mkdir %s/scripts"):format(folder))
     save("bills", [[return { table = "Bills", partition_key = "Id:N",
-      procedures = { echo = function(_, args) return #args.text end },
+      procedures = { echo = function(_, args) return args.text < "m" end },
       jobs = { sum = { cron = "@daily", paused = true,
-        run = function(db) print(db:get("Bills", { Id = 1 }).Note) end } } }]])
+        run = function(db) print(db:get("Bills", { Id = 1 }).Note < "m") end } } }]])
   end)
   after_each(cluster.close)
 
@@ -78,7 +78,7 @@ describe("a crash #direct", function()
     cluster.stop "n1"
     serve()
     cluster.wait_for("n1", "a migration has stopped")
-    save("orders", migrating "return { Id = item.Id, Length = #item.Note }")
+    save("orders", migrating "return { Id = item.Id, Early = item.Note < 'm' }")
     assert.matches("the migration Orders/notes\n", crash_by "RELOAD")
     serve("--hold", "yes")
     assert.matches("planted abort", ask 'GET Orders {"Id":1}')

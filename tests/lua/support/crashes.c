@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* A preloaded library that plants crashes: the server crashes when a Lua function reads one of these strings. */
-#include <dlfcn.h>
+/* A preloaded library that plants crashes: the server crashes when Lua compares one of these strings by `<`. */
 #include <stdlib.h>
 #include <string.h>
-
-#pragma GCC visibility push(default)
-#include <lua.h>
-#pragma GCC visibility pop
 
 static size_t overflow(size_t depth)
 {
@@ -15,16 +10,10 @@ static size_t overflow(size_t depth)
     return depth == 0 ? 0 : overflow(depth + 1) + frame[depth % sizeof frame];
 }
 
-static int is(const char *text, size_t len, const char *word)
+/* The server has its own copy of Lua, whose functions cannot be replaced. Only Lua calls this one. */
+__attribute__((visibility("default"))) int strcoll(const char *a, const char *b)
 {
-    return len == strlen(word) && memcmp(text, word, len) == 0;
-}
-
-const char *lua_pushlstring(lua_State *L, const char *s, size_t len)
-{
-    __typeof__(lua_pushlstring) *real = dlsym(RTLD_NEXT, "lua_pushlstring");
-
-    if (is(s, len, "planted abort"))
+    if (strcmp(a, "planted abort") == 0)
         abort();
-    return real(L, s, is(s, len, "planted overflow") ? overflow(1) : len);
+    return strcmp(a, "planted overflow") == 0 ? (int)overflow(1) : strcmp(a, b);
 }
