@@ -259,7 +259,7 @@ describe("advice", { concurrency: 4 }, () => {
 
     const older = await startProxy(t, source, { DescribeTable: async (_, forward) => ({ Table: { ...(await forward()).Table, PeriluneMigrations: undefined } }) });
     await start(older, target, "Prices=Never").exits(1, /Upgrade the source first/);
-    await source.load('migrations = { { name = "stuck", run = function() error "no" end } }');
+    await source.load('migrations = { { name = "cents" }, { name = "stuck", run = function() error "no" end } }');
     await start(source, target, "Prices=Never").exits(1, /migration stuck is unfinished/);
     await assert.rejects(scan(target, "Never"), { name: "ResourceNotFoundException" });
     await start(source, target, "--verify Prices").exits(0);
