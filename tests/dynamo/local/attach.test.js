@@ -78,23 +78,11 @@ for (const [where, start] of [["one server", (flags) => startNode("--partitions"
     await assertAttached(restored, "directory");
   });
 
-<<<<<<< Updated upstream
 test("a first module without attach is refused, and names what it would discard", async (t) => {
   const scripts = folderWith({ "seen.lua": SEEN }), server = await startNode("--scripts", scripts);
   const refusal = /orders.lua:1: .* lacks or changes its stream, ttl, deletion_protection, index ByWho: .*attach = true/;
-=======
-test("a first module without attach is refused, and the error names what it would discard", async (t) => {
-  const scripts = folderWith({ "seen.lua": SEEN }), server = await startNode("--scripts", scripts);
-  const refusal = /^ERR ValidationException orders.lua:1: .* lacks or changes its stream, ttl, deletion_protection, index ByWho: .*attach = true/;
->>>>>>> Stashed changes
   t.after(() => server.stop());
   await createOrders(server);
-  const before = await must(server, "DESCRIBE Orders");
   writeFileSync(join(scripts, "orders.lua"), 'return { table = "Orders", partition_key = "id:S" }');
-<<<<<<< Updated upstream
   for (const request of ["RELOAD CHECK", "RELOAD"]) assert.match(JSON.stringify(await askOnce(server, request)), refusal);
-=======
-  for (const request of ["RELOAD CHECK", "RELOAD"]) assert.match((await askOnce(server, request)).at(-1), refusal);
-  assert.deepEqual(await must(server, "DESCRIBE Orders"), before);
->>>>>>> Stashed changes
 });
