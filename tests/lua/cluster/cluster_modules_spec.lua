@@ -80,7 +80,7 @@ describe("the Lua modules of a cluster", function()
     for _ = 1, 2 do -- as the leader, then as a follower
       trio.write_modules("n1", modules("wrong", "error 'not today'"))
       says(trio.ask("RELOAD", "n1").error, "things.lua:1: not today")
-      trio.write_modules("n1", { things = 'return { table = "Things", partition_key = "Other:S" }' })
+      trio.write_modules("n1", { things = (modules("wrong").things:gsub("P:N", "Other:S")) })
       says(trio.ask("RELOAD", "n1").error, "other keys; drop it first")
       is_in_force "first"
       restart "n1"
