@@ -6,9 +6,12 @@ import { folderWith } from "../dynamo/lib/local.js";
 import { startNode } from "../dynamo/lib/server.js";
 import { press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
 
+// Every entry of both indexes meets the filter, although not every item does.
 const MODULE = `return { table = "Tickets", partition_key = "No:N", indexes = {
   ByTeam = { partition_key = "Team:S", project = "keys_only" },
-  ByWord = { partition_key = "Word:S", project = function() return { { Word = "a" }, { Word = "b" } } end },
+  ByWord = { partition_key = "Word:S", project = function()
+    return { { Word = "a", Status = "any" }, { Word = "b", Status = "any" } }
+  end },
 } }`;
 const NOT_OPEN = `filter=${encodeURIComponent('[{"name":"Status","test":"<>","values":["open"]}]')}`;
 
