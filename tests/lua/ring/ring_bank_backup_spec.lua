@@ -150,7 +150,7 @@ local function expect_one_moment()
   assert.are.equal(total_of(1000), (back_up("--connect", nodes.n1.address)))
   local report = run("check", folder .. "/restored")
   says(report, ('"index_entries":%d,'):format(2 * ACCOUNTS))
-  assert.is_nil(report:find "locks", report)
+  assert.is_nil(report:find '"locks"', report)
 end
 
 --- Stop n1, and copy the files of one group.

@@ -9,7 +9,7 @@ local ITEMS, NAMES = 6000, { "n1", "n2", "n3" }
 
 -- An item's N equals its Id, so a function can recognise a guess.
 local PROCEDURES = [[
-local bodies, procedures, cache, guesses = {}, {}, {}, 0
+local bodies, procedures, cache, guesses = {}, {}, {}, {}
 local function sum(args, get)
   local total = 0
   for id = args.first or 1, (args.first or 1) + (args.count or 20) - 1 do total = total + get(id) end
@@ -61,17 +61,19 @@ function bodies.cached(db, args)
   end)
 end
 
+-- Each way has its own mark, because only a procedure's own misses make the server reset its scout.
 function bodies.telling(db, args)
-  if guesses > 0 then return "a guess has stayed" end
+  if guesses[args.way] then return "a guess has stayed" end
   local total = sum(args, function(id)
     if db:get("Items", { Id = id }).N == id then return id end
-    guesses, forgotten_local = guesses + 1, true
+    guesses[args.way] = true
     print "a guess"
     db:put("Traces", { Id = id })
     db:put("Traces", { Id = -id }, { returns = "ALL_OLD" })
     return 0
   end)
-  assert(guesses == 0, "a guess")
+  if guesses[args.way] and args.slips then forgotten_local = true end
+  assert(not guesses[args.way], "a guess")
   return total
 end
 
@@ -207,7 +209,7 @@ describe("a procedure that reads other groups #long #direct", function()
     end)
 
     it("neither writes, prints, keeps nor reports a guess " .. way, function()
-      for _ = 1, 6 do until_fetched(sums(prefix .. "telling"), 0, also) end
+      for i = 1, 6 do until_fetched(sums(prefix .. "telling", { way = way, slips = i > 3 }), 0, also) end
       assert.are.same({ 0, 0 }, { db:count "Traces", metric "failures" })
       assert.is_nil(logs():match "a guess" or logs():match "forgotten_local" or logs():match "traceback")
     end)
