@@ -305,7 +305,10 @@ describe("mistakes with global tables", function()
 end)
 
 -- It passes requests on to a region, and damages the replies in the way that the file names.
+-- HELLO has its own connection, so each is served by its own process.
 local DAMAGING = [[
+if os.fork():
+    continue
 import base64, re, threading
 region = socket.create_connection(("127.0.0.1", %s))
 def pass_requests():
@@ -322,7 +325,8 @@ for line in region.makefile("rb"):
                 "row": change_rows(line, lambda rows: rows[:-1]),
                 "key": change_rows(line, lambda rows: rows.replace(b"second", b"dnoces")),
                 "none": line}.get(damage, line.replace(b'"to":', b'"from":'))
-    replies.write(line.replace(b'"partitions":16', b'"partitions":3') if damage == "list" else line)]]
+    replies.write(line.replace(b'"partitions":16', b'"partitions":3') if damage == "list" else line)
+break]]
 
 describe("malformed input from another region", function()
   setup(function()
@@ -352,7 +356,7 @@ describe("malformed input from another region", function()
   end)
 
   it("is reported in a reply, and stores nothing #long", function()
-    local address, pipe = stand_in(DAMAGING:format(nodes.us.address:match "%d+$", folder .. "/damage"))
+    local address, pipe = stand_in(DAMAGING:format(nodes.us.address:match "%d+$", folder .. "/damage"), 2)
     write_file("damage", "syntax")
     regions.set_links("cut", "eu", "us", true)
     regions.redirect("us", address)
