@@ -231,11 +231,15 @@ static void make_roster(struct pl_roster *roster, uint16_t leader)
                                   .standing = { .leader = leader,
                                                 .members = { .voters = { 2, 1, 3 }, .voter_count = 3 } } };
     for (int i = 0; i < 3; i++)
-        roster->each[i] = (struct pl_roster_node){ .node = roster->standing.members.voters[i],
-                                                   .connected = true,
-                                                   .status.whole = true,
-                                                   .status_ms = 5000,
-                                                   .caught_up_ms = 5000 };
+        roster->each[i] =
+            (struct pl_roster_node){ .node = roster->standing.members.voters[i],
+                                     .connected = true,
+                                     .status = { .whole = true,
+                                                 .leader = leader,
+                                                 .heard = { { .node = 1 }, { .node = 2 }, { .node = 3 } },
+                                                 .heard_count = 3 },
+                                     .status_ms = 5000,
+                                     .caught_up_ms = 5000 };
 }
 
 static void a_node_is_rebuilt_only_when_it_can_be_spared(void)
@@ -247,8 +251,9 @@ static void a_node_is_rebuilt_only_when_it_can_be_spared(void)
     for (int obstacle = 0; obstacle < 11; obstacle++) {
         make_roster(&roster, obstacle == 0 ? 0 : obstacle == 1 ? 2 : 1);
         roster.each[1].connected = obstacle != 2;
-        roster.each[1].status =
-            (struct pl_status){ .whole = obstacle != 3, .full = obstacle == 4, .damaged = obstacle == 5 };
+        roster.each[1].status.whole = obstacle != 3;
+        roster.each[1].status.full = obstacle == 4;
+        roster.each[1].status.damaged = obstacle == 5;
         roster.standing.members.voter_count = obstacle == 6 ? 2 : 3;
         roster.standing.members.old_voter_count = obstacle == 7;
         roster.each[2].status.damaged = obstacle == 8;
