@@ -34,11 +34,13 @@ static void wake(void *state)
 static void start(struct server *s, const char *folder, const char *name, struct pl_address join)
 {
     struct pl_address here = { .host = "127.0.0.1" };
-    struct pl_cluster_options options = {
-        .settings = { .peer = here, .join = { .each = { join }, .count = join.host[0] != 0 }, .voters = 1 },
-        .engine.path = s->path,
-        .out = stdout
-    };
+    struct pl_cluster_options options = { .settings = { .peer = here,
+                                                        .join = { .each = { join },
+                                                                  .count = join.host[0] != 0 },
+                                                        .bootstrap_expect = join.host[0] == 0,
+                                                        .voters = 1 },
+                                          .engine.path = s->path,
+                                          .out = stdout };
     struct pl_node_options engine = { .settings.path = s->path,
                                       .reader_count = 1,
                                       .threads = true,
