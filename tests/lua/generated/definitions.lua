@@ -88,7 +88,8 @@ local JOB = {
 function definitions.job(run) return (draw.fields("job", JOB, { run = run })) end
 
 --- The argument `sample` is { n = 1 }.
-local RULES = { min = "1", max = "9", integer = "true", one_of = "{ 1, 2 }" }
+local RULES = { min = "1", max = "9", one_of = "{ 1, 2 }",
+  integer = function(rules) return rules.min and rules.max and "true" end }
 
 local function typed(kind) return (draw.fields("rules of " .. kind, RULES, { type = ('"%s?"'):format(kind) })) end
 
