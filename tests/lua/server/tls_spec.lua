@@ -116,10 +116,11 @@ describe("TLS #direct", function()
         { key, chain, "Are tls-cert and tls-key swapped?" },
         { key, key, "server.key: expected certificates in PEM format" },
         { folder .. "/none", key, "cannot read " .. folder .. "/none: No such file" },
-        { chain, "", "TLS needs both --tls-cert and --tls-key" },
+        { chain, "", "tls-key is empty" },
+        { chain, nil, "TLS needs both --tls-cert and --tls-key" },
       } do
         local said, code = server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", folder .. "/data",
-          "--tls-cert", case[1], "--tls-key", case[2])
+          "--tls-cert", case[1], table.unpack(case[2] and { "--tls-key", case[2] } or {}))
         assert.are.equal(78, code, said)
         says(said, case[3])
       end
