@@ -147,9 +147,9 @@ describe("the Helm chart #long", function()
   describe("has a hook that tries new modules on the database's tables:", function()
     local function table_of(name, fields) return ('return { table = "%s", %s }'):format(name, fields) end
     local KEY = 'partition_key = "Id:S"'
-    local function migrating(name, body)
+    local function migrating(name, body, earlier)
       local migration = ('{ name = "%s", run = function() %s end }'):format(name, body)
-      return table_of("Prices", ("%s, migrations = { %s }"):format(KEY, migration))
+      return table_of("Prices", ("%s, migrations = { %s%s }"):format(KEY, earlier or "", migration))
     end
     local CHECKSUM = ('return { procedures = { helm_checksum = function() return "%s" end } }'):format(("a"):rep(64))
     local at
@@ -200,9 +200,11 @@ describe("the Helm chart #long", function()
       deploy(migrating("first", "return"))
       check(1, migrating("second", "return"), "has the function of the finished migration first")
       at:ask 'PUT Prices {"Id":"tea"}'
-      deploy(migrating("third", "error 'no'"))
+      local first = '{ name = "first" }, '
+      check(1, migrating("third", "error 'no'"), "takes the place of the finished migration first")
+      deploy(migrating("third", "error 'no'", first))
       check(1, table_of("Prices", KEY), "third of the table Prices is not finished")
-      check(0, migrating("third", "return nil, 1"))
+      check(0, migrating("third", "return nil, 1", first))
     end)
 
     it("not against modules that the database has refused, and not without a database", function()
