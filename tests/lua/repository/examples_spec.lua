@@ -212,6 +212,7 @@ describe("./dev serve", function()
       ln -s %s build/release/perilune && ln -s /bin/true tools/cmake]]):format(folder, folder,
       server.quote(server.program)))
     assert.are.equal(0, code, said)
+    assert(lfs.mkdir(folder .. "/build/lua-" .. read "dev":match "\nlua_version=(%S+)")) -- so nothing is fetched
     write(folder .. "/notes/notes.lua", 'return { table = "Notes", partition_key = "id:S" }')
     write(folder .. "/notes.conf", "scripts = notes\ndata = notes.data\n")
   end)

@@ -210,7 +210,7 @@ describe("cmake --install #long", function()
         assert.are.same(flags("serve"), offered "perilune serve --print-config --")
         assert.are.same(flags("shell"), offered "perilune shell -")
         assert.are.same(flags("restore"), offered "perilune restore -")
-        assert.are.same({ "--cut-journal" }, offered "perilune check -")
+        assert.are.same({ "--cut-journal", "--script-settings", "--scripts" }, offered "perilune check -")
       end)
 
       it_with(shell, "offers the actions of perilune region", function()
