@@ -355,13 +355,14 @@ static int expect_first_writes(struct rig *r, int rounds_min)
     return writes;
 }
 
-/* In the scratch folder. The output is shown only after a failure. */
-static void run_perilune(const char *arguments)
+/* In the scratch folder. The output is shown only after a failure. `other_code` is accepted beside 0. */
+static void run_perilune(const char *arguments, int other_code)
 {
     char line[1024];
 
-    snprintf(line, sizeof line, "cd '%.200s' && \"$PL_BUILD/perilune\" %s >output 2>&1 || ! cat output",
-             scratch(), arguments);
+    snprintf(line, sizeof line,
+             "cd '%.200s' && \"$PL_BUILD/perilune\" %s >output 2>&1 || [ $? = %d ] || ! cat output",
+             scratch(), arguments, other_code);
     CHECK_MSG(system(line) == 0, "perilune %s", arguments);
 }
 
@@ -374,7 +375,7 @@ static int restore(void)
     start(&r);
     end(&r);
     snprintf(r.path, sizeof r.path, "%s", scratch_path(scratch(), "restored"));
-    run_perilune("restore saved restored");
+    run_perilune("restore saved restored", 0);
     CHECK(!is_marked(&r));
     open_rig(&r);
     writes = expect_first_writes(&r, 0);
@@ -391,7 +392,8 @@ static void back_up_offline(const struct rig *r)
 
     snprintf(copy, sizeof copy, "%.200s/copy", scratch());
     powerloss_copy_tree(r->path, copy);
-    run_perilune("backup --data copy saved");
+    /* One member's directory may lack writes that others have acknowledged, which gives the exit code 3. */
+    run_perilune("backup --data copy saved", is_role("server") ? 0 : 3);
     powerloss_remove_tree(copy);
 }
 
