@@ -108,8 +108,8 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
   it("authenticates again after the server was restarted", function()
     local replies = folder .. "/replies"
     server.execute("mkfifo " .. replies)
-    local statements = assert(io.popen(("PERILUNE_ACCESS_KEYS=%s %s shell --connect %s --user app >%s"):format(KEYS,
-      server.quote(server.program), running.address, replies), "w"))
+    local statements = assert(io.popen(("PERILUNE_ACCESS_KEYS=%s %s shell --connect %s --user app >%s 2>&1"):format(
+      KEYS, server.quote(server.program), running.address, replies), "w"))
     local from = assert(io.open(replies))
     local function ask(statement)
       statements:write(statement, "\n")
