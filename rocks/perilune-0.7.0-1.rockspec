@@ -10,7 +10,7 @@ Tables, items, secondary indexes, conditional writes, in a directory of your pro
 the whole engine runs in your process. The rock includes the client, perilune.connect, which needs LuaSocket.
 What the build needs comes from Debian with: apt-get install gcc libc6-dev
 cmake ninja-build pkg-config liblua5.4-dev libuv1-dev liblmdb-dev libcjson-dev libxxhash-dev nettle-dev
-libutf8proc-dev liblz4-dev libzstd-dev
+libutf8proc-dev libstemmer-dev liblz4-dev libzstd-dev
 libcurl4-openssl-dev]],
   license = "MIT",
 }
@@ -21,6 +21,7 @@ external_dependencies = {
   CJSON = { header = "cjson/cJSON.h" },
   NETTLE = { header = "nettle/hmac.h" },
   UTF8PROC = { header = "utf8proc.h" },
+  STEMMER = { header = "libstemmer.h" },
   XXHASH = { header = "xxhash.h" },
   LZ4 = { header = "lz4.h" },
   ZSTD = { header = "zstd.h" },

@@ -88,12 +88,21 @@ add_library(pl_model STATIC
   partiql/translate.c
   partiql/type.c
   partiql/update.c
+  text/fields.c
+  text/query.c
+  text/score.c
+  text/snippet.c
+  text/stem.c
+  text/unicode.c
+  text/words.c
   vector/code.c
   vector/condition.c
   vector/floats.c
   vector/hits.c)
-target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON m)
+target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON m
+  PRIVATE PkgConfig::UTF8PROC ${STEMMER_LIBRARY} Threads::Threads)
 # Codes are stored, so every compiler and processor must round alike. Their loops are vectorised only with -O3.
 set_source_files_properties(vector/code.c vector/floats.c PROPERTIES COMPILE_OPTIONS "-O3;-ffp-contract=off")
+set_source_files_properties(text/score.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
 # Each request clears an operation several times, and the library's memset() is the cheaper one.
 set_source_files_properties(operation.c PROPERTIES COMPILE_OPTIONS -fno-builtin-memset)

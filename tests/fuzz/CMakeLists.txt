@@ -21,6 +21,7 @@ target_link_options(auth_fuzz PRIVATE -Wl,--wrap=pl_node_facts,--wrap=pl_node_in
 pl_fuzz_target(json pl_model)
 pl_fuzz_target(table pl_model)
 pl_fuzz_target(cron pl_model)
+pl_fuzz_target(text_search pl_engine_text)
 pl_fuzz_target(url pl_node_task curl)
 pl_fuzz_target(key pl_model)
 pl_fuzz_target(number pl_model)

@@ -32,6 +32,7 @@ local FOLDERS = {
   { "engine/archive", "engine/records" },
   { "engine/execute", "storage/journal", "storage/store", "engine/script", "engine/records" },
   { "engine/vector", "storage/store", "engine/records", "engine/execute" },
+  { "engine/text" },
   { "engine/catalog", "storage/store", "engine/script", "engine/records", "engine/execute" },
   { "engine/upgrade", "engine/script", "engine/catalog" },
   { "engine/verify", "engine/records", "engine/execute" },

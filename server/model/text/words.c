@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: MIT */
+#include "model/text/words.h"
+
+#include "base/error.h"
+
+#include <utf8proc.h>
+
+enum {
+    WORD_POINTS_MAX = 2 * PL_WORD_BYTES_MAX, /* letters and their marks */
+    CHARACTER_POINTS_MAX = 7,                /* so that a pair fits into PL_WORD_BYTES_MAX */
+    COMBINING_DOT_ABOVE = 0x307,
+    END_OF_TEXT = -1,
+};
+
+void pl_words_init(struct pl_words *words, struct pl_bytes text)
+{
+    words->text = text;
+    words->at = words->neighbor_len = words->character_len = 0;
+    words->point_count = words->points_taken = 0;
+    words->last_sign = PL_SIGN_NONE;
+    words->has_fast_path = true;
+    words->is_pair_due = false;
+}
+
+/* ---- ASCII ------------------------------------------------------------------------------------------ */
+
+static bool is_ascii_word_byte(uint8_t byte)
+{
+    return (uint8_t)((byte | 0x20) - 'a') < 26 || (uint8_t)(byte - '0') < 10;
+}
+
+/* Skip ASCII separators, and take the word after them unless it might go on with other characters. */
+static bool take_ascii(struct pl_words *words, struct pl_word *out)
+{
+    const uint8_t *text = (const uint8_t *)words->text.data;
+    size_t start = words->at, end, len = words->text.len;
+
+    while (start < len && text[start] < 0x80 && !is_ascii_word_byte(text[start]))
+        start++;
+    for (end = start; end < len && is_ascii_word_byte(text[end]); end++)
+        if (end - start < PL_WORD_BYTES_MAX)
+            words->spelling[end - start] = (char)(text[end] | 0x20); /* digits have that bit already */
+    if (end > words->at) {
+        words->last_sign = PL_SIGN_NONE;
+        words->character_len = 0;
+    }
+    if (end == start || (end < len && text[end] >= 0x80)) {
+        words->at = (uint32_t)start;
+        return false;
+    }
+    words->at = (uint32_t)end;
+    *out = (struct pl_word){
+        .spelling =
+            pl_bytes(words->spelling, end - start < PL_WORD_BYTES_MAX ? end - start : PL_WORD_BYTES_MAX),
+        .start = (uint32_t)start,
+        .end = (uint32_t)end,
+        .is_plain = true,
+    };
+    return true;
+}
+
+/* ---- folded code points ----------------------------------------------------------------------------- */
+
+static void decompose_next(struct pl_words *words)
+{
+    const uint8_t *next = (const uint8_t *)words->text.data + words->at;
+    int32_t c;
+    utf8proc_ssize_t len = utf8proc_iterate(next, (utf8proc_ssize_t)(words->text.len - words->at), &c);
+    enum pl_sign sign;
+
+    if (len < 0) {
+        len = 1;
+        c = ' ';
+    }
+    words->points_start = words->at;
+    words->at += (uint32_t)len;
+    words->point_count = words->points_taken = 0;
+    sign = pl_unicode_sign_of(c);
+    if (pl_signs_are_apart(words->last_sign, sign) && !pl_unicode_is_attached(c)) {
+        words->points[words->point_count++] = ' ';
+        words->last_sign = sign;
+    }
+    if (sign != PL_SIGN_TRADEMARK)
+        words->point_count += (uint8_t)pl_unicode_decompose(c, words->points + words->point_count);
+}
+
+static int32_t peek(struct pl_words *words)
+{
+    while (words->points_taken == words->point_count) {
+        if (words->at == words->text.len)
+            return END_OF_TEXT;
+        decompose_next(words);
+    }
+    return words->points[words->points_taken];
+}
+
+struct points {
+    int32_t list[WORD_POINTS_MAX + 1];
+    uint32_t count;
+};
+
+static int combining_class(int32_t c)
+{
+    return utf8proc_get_property(c)->combining_class;
+}
+
+/* Marks are kept in their canonical order, so the order in which they were typed makes no difference. */
+static void add_point(struct points *points, int32_t c, uint32_t count_max)
+{
+    uint32_t at = points->count;
+    int class = combining_class(c);
+
+    if (at == count_max)
+        return;
+    for (; class != 0 && at > 0 && combining_class(points->list[at - 1]) > class; at--)
+        points->list[at] = points->list[at - 1];
+    points->list[at] = c;
+    points->count++;
+}
+
+/* ---- scripts without spaces ------------------------------------------------------------------------- */
+
+static bool is_unspaced_letter(int32_t c)
+{
+    static const int32_t ranges[][2] = {
+        { 0xE00, 0xEFF },     /* Thai and Lao */
+        { 0x1000, 0x109F },   /* Burmese */
+        { 0x1100, 0x11FF },   /* Hangul, whose syllables are decomposed here */
+        { 0x1780, 0x17FF },   /* Khmer */
+        { 0x3005, 0x3007 },   /* 々, 〆 and 〇 */
+        { 0x3040, 0x312F },   /* Hiragana, Katakana and Bopomofo */
+        { 0x31F0, 0x31FF },   /* more Katakana */
+        { 0x3400, 0x9FFF },   /* Han */
+        { 0xF900, 0xFAFF },   /* more Han */
+        { 0x20000, 0x3FFFF }, /* rare Han */
+    };
+
+    for (size_t i = 0; i < sizeof ranges / sizeof *ranges && c >= ranges[i][0]; i++)
+        if (c <= ranges[i][1])
+            return pl_unicode_is_letter_or_digit(c) && utf8proc_category(c) != UTF8PROC_CATEGORY_ND;
+    return false;
+}
+
+/* A syllable of Hangul is a consonant, a vowel, and perhaps a final consonant. A further vowel, as in 좋아ㅠㅠ, is not part of it. */
+static bool continues_character(int32_t last, int32_t c)
+{
+    enum { CONSONANTS = 0x1100, VOWELS = 0x1160, FINALS = 0x11A8, END = 0x1200 };
+
+    if (c >= VOWELS && c < FINALS)
+        return last >= CONSONANTS && last < VOWELS;
+    if (c >= FINALS && c < END)
+        return last >= VOWELS && last < FINALS;
+    return c != END_OF_TEXT && pl_unicode_is_mark(c);
+}
+
+static void take_character(struct pl_words *words, struct pl_word *out)
+{
+    struct points points;
+    struct pl_bytes spelling;
+    int32_t c = peek(words), last;
+
+    memmove(words->spelling, words->spelling + words->neighbor_len, words->character_len);
+    words->neighbor_len = words->character_len;
+    words->neighbor_start = words->character_start;
+    words->character_start = words->points_start;
+    points.count = 0;
+    do {
+        add_point(&points, last = c, CHARACTER_POINTS_MAX);
+        words->points_taken++;
+        words->character_end = words->at;
+    } while (continues_character(last, c = peek(words)));
+    spelling = pl_unicode_compose(points.list, points.count);
+    memcpy(words->spelling + words->neighbor_len, spelling.data, spelling.len);
+    words->character_len = (uint32_t)spelling.len;
+    words->is_pair_due = words->neighbor_len > 0;
+    *out = (struct pl_word){ .spelling = pl_bytes(words->spelling + words->neighbor_len, spelling.len),
+                             .start = words->character_start,
+                             .end = words->character_end,
+                             .kind = PL_WORD_CHARACTER };
+}
+
+static void take_pair(struct pl_words *words, struct pl_word *out)
+{
+    words->is_pair_due = false;
+    *out =
+        (struct pl_word){ .spelling = pl_bytes(words->spelling, words->neighbor_len + words->character_len),
+                          .start = words->neighbor_start,
+                          .end = words->character_end,
+                          .kind = PL_WORD_PAIR };
+}
+
+/* ---- other words ------------------------------------------------------------------------------------ */
+
+/* Folding leaves the dot of İ on its i, where no stemmer expects one. */
+static void add_to_word(struct points *points, int32_t c)
+{
+    if (c == U'æ' || c == U'œ') {
+        add_point(points, c == U'æ' ? 'a' : 'o', WORD_POINTS_MAX);
+        add_point(points, 'e', WORD_POINTS_MAX);
+    } else if (c != COMBINING_DOT_ABOVE || points->count == 0 || points->list[points->count - 1] != 'i') {
+        add_point(points, c, WORD_POINTS_MAX);
+    }
+}
+
+static void take_spaced(struct pl_words *words, struct pl_word *out)
+{
+    int32_t first = peek(words), c = first;
+    uint32_t letters = 0;
+    struct points points;
+    struct pl_bytes spelling;
+
+    *out = (struct pl_word){ .start = words->points_start };
+    points.count = 0;
+    do {
+        letters += !pl_unicode_is_mark(c);
+        if (letters <= PL_WORD_BYTES_MAX)
+            add_to_word(&points, c);
+        words->points_taken++;
+        out->end = words->at;
+        c = peek(words);
+    } while (c != END_OF_TEXT && pl_unicode_continues_term(first, c) && !is_unspaced_letter(c));
+    spelling = pl_unicode_compose(points.list, points.count);
+    spelling = pl_bytes_shortened(spelling, PL_SPELLING_BYTES_MAX);
+    memcpy(words->spelling, spelling.data, spelling.len);
+    out->spelling = pl_bytes(words->spelling, spelling.len);
+    words->character_len = 0;
+}
+
+bool pl_words_take(struct pl_words *words, struct pl_word *out)
+{
+    if (words->is_pair_due) {
+        take_pair(words, out);
+        return true;
+    }
+    for (;; words->points_taken++) {
+        int32_t c;
+
+        if (words->points_taken == words->point_count && words->has_fast_path && take_ascii(words, out))
+            return true;
+        c = peek(words);
+        if (c == END_OF_TEXT)
+            return false;
+        if (is_unspaced_letter(c)) {
+            take_character(words, out);
+            return true;
+        }
+        if (pl_unicode_is_letter_or_digit(c)) {
+            take_spaced(words, out);
+            return true;
+        }
+        words->character_len = 0;
+    }
+}
+
+/* ---- the plain form --------------------------------------------------------------------------------- */
+
+static bool is_ascii(struct pl_bytes text)
+{
+    uint8_t all = 0;
+
+    for (size_t i = 0; i < text.len; i++)
+        all |= (uint8_t)text.data[i];
+    return all < 0x80;
+}
+
+void pl_word_plain(struct pl_bytes spelling, struct pl_word_form *out)
+{
+    enum { POINTS_MAX = 2 * PL_SPELLING_BYTES_MAX }; /* ΐ has the most: three code points in two bytes */
+    int32_t points[POINTS_MAX + 1];
+    bool follows_letter = false;
+
+    if (!is_ascii(spelling)) {
+        utf8proc_ssize_t count =
+            utf8proc_decompose((const uint8_t *)spelling.data, (utf8proc_ssize_t)spelling.len, points,
+                               POINTS_MAX, UTF8PROC_STABLE | UTF8PROC_DECOMPOSE);
+
+        PL_ASSERT(count > 0 && count <= POINTS_MAX);
+        spelling =
+            pl_unicode_compose(points, pl_unicode_drop_accents(points, (size_t)count, &follows_letter));
+    }
+    spelling = pl_bytes_shortened(spelling, PL_WORD_BYTES_MAX);
+    memcpy(out->data, spelling.data, spelling.len);
+    out->len = (uint8_t)spelling.len;
+}
