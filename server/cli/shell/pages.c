@@ -33,7 +33,7 @@ bool pl_pages_are_all_wanted(const struct pl_line *line)
     struct pl_bytes clauses = clauses_of(line);
     uint32_t paged = UINT32_C(1) << PL_CLAUSE_AFTER;
 
-    return (line->verb->clauses & paged) != 0 &&
+    return (line->verb->clauses & paged) != 0 && line->verb != &pl_verbs[PL_VERB_SEARCH] &&
            find_clause(clauses, pl_clauses[PL_CLAUSE_LIMIT].word) == clauses.data + clauses.len;
 }
 

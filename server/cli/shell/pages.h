@@ -12,7 +12,7 @@
  *                                                 {"count":107,"scanned":107}   for both
  */
 
-/** True for a read without LIMIT: then all pages are wanted. */
+/** True for a read without LIMIT: then all pages are wanted. A search has a limit even without one. */
 bool pl_pages_are_all_wanted(const struct pl_line *line);
 
 /** True if the request asks for the number of rows, and not for the rows. */
