@@ -1,4 +1,5 @@
 add_library(pl_engine_region STATIC
+  attachment.c
   call.c
   channel.c
   commands.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/call.h"
 
+#include "engine/region/attachment.h"
 #include "engine/region/serve.h"
 
 #include <stdlib.h>
@@ -28,6 +29,7 @@ void pl_region_call_free(struct pl_region_call *call)
     }
     pl_operation_deinit(&call->op);
     pl_buf_deinit(&call->memory);
+    pl_buf_deinit(&call->attachment);
     free(call);
 }
 
@@ -157,7 +159,9 @@ static int read_reply(struct pl_region_call *call, struct pl_bytes text, struct 
         return pl_buf_status(&call->memory);
     }
     syntax.text[0] = '\0';
-    rc = pl_message_read(text, &call->memory, &call->reply, &syntax);
+    rc = pl_region_attachment_take(&text, &call->attachment);
+    if (rc == 0)
+        rc = pl_message_read(text, &call->memory, &call->reply, &syntax);
     if (rc == 0 || rc == PL_ENOMEM)
         return rc;
     return pl_reason_set(why, PL_EREGION, "a reply is malformed: %s", pl_reason_text(&syntax, rc));

@@ -25,6 +25,7 @@ struct pl_region_call {
     struct pl_region_result result; /* of an operation */
     struct pl_region_message reply; /* of a request */
     struct pl_buf memory;           /* of `reply`, or the error message */
+    struct pl_buf attachment;       /* of `reply`: see attachment.h */
     struct pl_operation op;
 };
 

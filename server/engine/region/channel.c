@@ -29,9 +29,9 @@ struct page {
 
 /* A reply whose pages are not all applied. */
 struct arrival {
-    struct pl_region_call *call; /* NULL: there is none */
-    struct pl_bytes pages;       /* that are left */
-    uint64_t gc_horizon;         /* as it was before the pull was sent */
+    struct pl_region_call *call;       /* NULL: there is none */
+    struct pl_bytes pages, attachment; /* what is left of them */
+    uint64_t gc_horizon;               /* as it was before the pull was sent */
     uint64_t arrived_ms;
 };
 
@@ -99,11 +99,16 @@ static struct pl_region_link *link_of(const struct pl_channel_source *source)
     return &source->regions->links[source->region];
 }
 
+static uint64_t reply_bytes(const struct pl_region_call *call)
+{
+    return call->memory.len + call->attachment.len;
+}
+
 /* ---- failures ----------------------------------------------------------------------------------------- */
 
 static void drop_first_arrival(struct channel *channel)
 {
-    channel->source->regions->page_bytes -= channel->arrivals[0].call->memory.len;
+    channel->source->regions->page_bytes -= reply_bytes(channel->arrivals[0].call);
     pl_region_call_free(channel->arrivals[0].call);
     channel->arrivals[0] = channel->arrivals[1];
     channel->arrivals[1].call = NULL;
@@ -213,30 +218,38 @@ static void loaded(struct pl_region_call *call)
 
 /* ---- pulling ------------------------------------------------------------------------------------------ */
 
-static bool take_page(struct pl_bytes *pages, struct page *out)
+static bool take_page(struct arrival *arrival, struct page *out)
 {
+    struct pl_bytes rest = arrival->attachment;
     struct pl_region_message page;
+    size_t attached;
 
-    if (!pl_message_take_object(pages, &page))
+    if (!pl_message_take_object(&arrival->pages, &page))
         return false;
+    attached = pl_message_number(&page, "attached", rest.len);
     *out = (struct page){ .rows = pl_message_binary(&page, "rows"),
                           .mark = pl_message_binary(&page, "mark"),
                           .to = pl_message_number(&page, "to", UINT64_MAX - 1),
                           .clock_floor_us = pl_message_number(&page, "clock_floor_us", PL_TIME_US_MAX),
                           .is_caught_up = pl_message_flag(&page, "caught_up") };
-    return !page.is_malformed && pl_message_has(&page, "to") && pl_message_has(&page, "rows");
+    if (attached > 0) {
+        out->rows = pl_bytes(rest.data, attached);
+        arrival->attachment = pl_bytes(rest.data + attached, rest.len - attached);
+    }
+    return !page.is_malformed && pl_message_has(&page, "to") &&
+           pl_message_has(&page, "rows") != pl_message_has(&page, "attached");
 }
 
 /* The engine checks the rows. `last` has the position that the pull asked for. */
-static bool check_pages(struct pl_bytes pages, struct page *last)
+static bool check_pages(struct arrival arrival, struct page *last)
 {
     do {
         uint64_t after = last->to;
 
-        if (!take_page(&pages, last) || last->to < after + (last->rows.len > 0))
+        if (!take_page(&arrival, last) || last->to < after + (last->rows.len > 0))
             return false;
-    } while (pages.len > 0);
-    return true;
+    } while (arrival.pages.len > 0);
+    return arrival.attachment.len == 0;
 }
 
 /* The driver would have to stop reading to hold a reply back, and then nothing else would arrive either. */
@@ -245,7 +258,7 @@ static bool has_memory_for(const struct pl_region_call *call)
     const struct pl_regions *regions = call->regions;
 
     return regions->page_bytes == 0 ||
-           regions->page_bytes + call->memory.len <= regions->options.limits.memory_bytes;
+           regions->page_bytes + reply_bytes(call) <= regions->options.limits.memory_bytes;
 }
 
 /* The horizon may have risen during a long poll without news, and would make the next page fail. */
@@ -264,11 +277,11 @@ static void note_reply(struct channel *channel, struct pl_region_call *call, con
 {
     bool has_moved = last->to != channel->after;
 
-    pl_region_window_note_reply(&link_of(channel->source)->window, channel, call->memory.len,
+    pl_region_window_note_reply(&link_of(channel->source)->window, channel, reply_bytes(call),
                                 pl_regions_now_ms(call->regions));
     leave_window(channel);
     channel->withheld_bytes = pl_message_number(&call->reply, "withheld", PL_REGION_PULL_BYTES_MAX);
-    channel->excess_bytes = call->memory.len > 2 * channel->asked_bytes ? call->memory.len : 0;
+    channel->excess_bytes = reply_bytes(call) > 2 * channel->asked_bytes ? reply_bytes(call) : 0;
     channel->is_caught_up = last->is_caught_up;
     channel->is_behind = !last->is_caught_up && (has_moved || channel->withheld_bytes > 0);
     channel->is_idle = last->is_caught_up && !has_moved && pl_message_has(&call->reply, "withheld") &&
@@ -282,15 +295,15 @@ static void give_turns(struct pl_regions *regions, int region);
 static void pulled(struct pl_region_call *call)
 {
     struct channel *channel = call->owner;
-    struct arrival arrival = { call, pl_message_list(&call->reply, "pages"), channel->pull_gc_horizon,
-                               pl_regions_now_ms(call->regions) };
+    struct arrival arrival = { call, pl_message_list(&call->reply, "pages"), pl_buf_view(&call->attachment),
+                               channel->pull_gc_horizon, pl_regions_now_ms(call->regions) };
     uint64_t acknowledged = pl_message_number(&call->reply, "acknowledged", UINT64_MAX);
     struct page last = { .to = channel->after };
 
     if (call->rc == 0 && channel->was_cut) /* this process may be a copy now: see identity.h */
         channel->source->watch->token_version = 0;
     channel->was_cut = call->rc != 0;
-    if (call->rc != 0 || call->reply.is_malformed || !check_pages(arrival.pages, &last)) {
+    if (call->rc != 0 || call->reply.is_malformed || !check_pages(arrival, &last)) {
         fail(channel, call->rc != 0 ? pl_region_call_error(call) : "a page is malformed");
         return;
     }
@@ -307,7 +320,7 @@ static void pulled(struct pl_region_call *call)
         note_silence(channel, last.is_caught_up || channel->is_behind);
         pl_region_call_free(call);
     } else {
-        call->regions->page_bytes += call->memory.len;
+        call->regions->page_bytes += reply_bytes(call);
         channel->arrivals[channel->arrivals[0].call != NULL] = arrival;
         channel->after = last.to;
         if (last.mark.len > 0)
@@ -359,6 +372,7 @@ static void pull(struct channel *channel)
     pl_message_put_binary(&request, "mark", pl_region_mark_encode(channel->mark, mark));
     pl_message_put_number(&request, "bytes", channel->asked_bytes);
     pl_message_put_number(&request, "slack", MAX(channel->asked_bytes / 2, SLACK_BYTES));
+    pl_message_put_flag(&request, "attach", true);
     pl_message_put_flag(&request, "waits", channel->is_caught_up && !channel->was_idle);
     if (pl_region_identity_is_renewed(source->watch))
         pl_region_identity_put(&request, source->watch->table);
@@ -405,7 +419,7 @@ static void apply(struct channel *channel)
 {
     struct page *page = &channel->page;
 
-    (void)take_page(&channel->arrivals[0].pages, page);
+    (void)take_page(&channel->arrivals[0], page);
     run(channel,
         (struct pl_region_request){
             PL_REGION_APPLY, .other = channel->source->id, .arc = channel->arc, .after = channel->position,

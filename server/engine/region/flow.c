@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/flow.h"
 
+#include "engine/region/attachment.h"
 #include "engine/region/view.h"
 #include "model/matched_words.h"
 
@@ -95,6 +96,7 @@ static void finish(struct pl_flow *flow, int rc, struct pl_bytes text)
     forget_survey(flow);
     pl_table_unref(flow->table);
     pl_buf_deinit(&flow->out);
+    pl_buf_deinit(&flow->attachment);
     pl_buf_deinit(&flow->request_memory);
     pl_arena_deinit(&flow->arena);
     free(flow);
@@ -118,7 +120,9 @@ struct pl_buf *pl_flow_begin_reply(struct pl_flow *flow)
 void pl_flow_reply(struct pl_flow *flow)
 {
     pl_buf_append_byte(&flow->out, '}');
-    if (flow->out.failed)
+    if (flow->attachment.len > 0)
+        pl_region_attachment_write(&flow->out, pl_buf_view(&flow->attachment));
+    if (flow->out.failed || flow->attachment.failed)
         pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
         finish(flow, 0, pl_buf_view(&flow->out));

@@ -24,8 +24,9 @@ struct pl_flow {
     struct pl_bytes name;   /* of the table */
     struct pl_table *table; /* as it was when `begin` was called; NULL: there is none */
     struct pl_arena arena;
-    struct pl_buf out; /* the reply; a step may use it for a request in between */
-    void *state;       /* see pl_flow_state() */
+    struct pl_buf out;        /* the reply; a step may use it for a request in between */
+    struct pl_buf attachment; /* of the reply: see attachment.h */
+    void *state;              /* see pl_flow_state() */
 
     /* If set, a failure continues the flow with this step instead of ending it, unless the node stops or lacks memory. */
     void (*on_failure)(struct pl_flow *flow, int rc, const char *message);

@@ -8,11 +8,13 @@
  * The source's end of a channel (channel.h). Any of its nodes answers:
  *
  *     PULL table {"incarnation":..,"source":..,"arc":5,"arcs":64,"after":..,"mark":..,"bytes":..,"waits":true,
- *                 "slack":..,"acknowledges":..,"token":..}
- *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"mark":..,"clock_floor_us":..,"caught_up":true}],
+ *                 "slack":..,"attach":true,"acknowledges":..,"token":..}
+ *     {"acknowledged":..,"pages":[{"attached":..,"to":..,"mark":..,"clock_floor_us":..,"caught_up":true}],
  *      "withheld":..}
  *
- * A page that exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. 0.6.0 knows neither member.
+ * The rows of all pages are the reply's attachment (attachment.h), of which each page has the next "attached" bytes. A page that
+ * exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. 0.6.0 knows neither "slack" nor "attach",
+ * and its pages have "rows":{"$binary":".."}.
  * model/version.h describes the rows, model/region_request.h the marks, and identity.h the token.
  */
 enum { PL_REGION_PULL_BYTES_MAX = 4 << 20 }; /* of "bytes" */

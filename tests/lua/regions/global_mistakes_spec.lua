@@ -305,7 +305,7 @@ describe("mistakes with global tables", function()
 end)
 
 -- It passes requests on to a region, and damages the replies in the way that the file names.
--- HELLO has its own connection, so each is served by its own process.
+-- It has the rows sent in Base64, as 0.6.0 does. HELLO has its own connection, so each is served by its own process.
 local DAMAGING = [[
 if os.fork():
     continue
@@ -313,7 +313,7 @@ import base64, re, threading
 region = socket.create_connection(("127.0.0.1", %s))
 def pass_requests():
     for line in requests:
-        region.sendall(line)
+        region.sendall(line.replace(b'"attach":true,', b''))
     region.shutdown(socket.SHUT_RDWR)
 def change_rows(line, change):
     return re.sub(rb'(?<=binary":")[^"]+', lambda m: base64.b64encode(change(base64.b64decode(m[0]))), line)

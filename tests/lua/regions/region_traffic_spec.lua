@@ -57,7 +57,7 @@ describe("the link between two regions #direct", function()
     wait_for("eu", 'GET Users {"Id":1}', 'OK {"Id":1}')
     assert.is_true(count_docs "eu" < 12)
     wait_for("eu", "COUNT Docs", '"count":16,')
-    assert.is_true(regions.carried() - before < bytes * 1.45, regions.carried() - before) -- a third is Base64
+    assert.is_true(regions.carried() - before < bytes * 1.15, regions.carried() - before)
   end)
 
   it("refuses a malformed poll", function()
