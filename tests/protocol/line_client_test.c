@@ -279,6 +279,22 @@ static void a_late_reply_without_a_tag_answers_no_other_request(void)
     close_client();
 }
 
+static void a_patient_request_waits_behind_other_replies_but_not_for_good(void)
+{
+    enum { TIMEOUT_MS = 60 };
+    struct result a = { 0 };
+    uint64_t began_ms;
+
+    open_client(NULL, PATIENCE_MS);
+    welcome_at(0);
+    began_ms = uv_now(&loop);
+    CHECK(pl_line_client_send_as(client, pl_str("A"), PL_LINE_CLIENT_PATIENT, TIMEOUT_MS, done, &a) == 0);
+    for (say("#9 "); !a.is_done; turn_briefly(began_ms + PATIENCE_MS))
+        say("OK\n#9 ");
+    expect_result(&a, PL_ECLOSED, "no reply in time");
+    close_client();
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -290,6 +306,7 @@ int main(void)
     RUN(a_held_client_reads_nothing_but_keeps_its_deadlines);
     RUN(a_late_reply_without_a_tag_answers_no_other_request);
     RUN(a_silent_server_is_left);
+    RUN(a_patient_request_waits_behind_other_replies_but_not_for_good);
     uv_loop_close(&loop);
     return test_summary();
 }

@@ -128,8 +128,6 @@ static void done(void *state, int rc, const struct pl_reason *why, struct pl_byt
 static int send_line(struct pl_region_links *links, uint32_t region, uint32_t timeout_ms,
                      struct request *request)
 {
-    unsigned flags =
-        pl_bytes_has_prefix(pl_buf_view(&links->line), pl_str("REGION PULL ")) ? PL_LINE_CLIENT_PATIENT : 0;
     struct pl_region_connection **at = &links->first;
     int rc = PL_EOVERLOAD;
 
@@ -140,8 +138,8 @@ static int send_line(struct pl_region_links *links, uint32_t region, uint32_t ti
             continue;
         tried++;
         request->link = *at;
-        rc = pl_line_client_send_as((*at)->client, pl_buf_view(&links->line), flags, timeout_ms, done,
-                                    request);
+        rc = pl_line_client_send_as((*at)->client, pl_buf_view(&links->line), PL_LINE_CLIENT_PATIENT,
+                                    timeout_ms, done, request);
     }
     return rc;
 }

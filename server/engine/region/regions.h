@@ -12,7 +12,7 @@
  * answers every REGION request that reaches its node, pulls the changes of the partitions that are led here, and changes
  * the states of tables while the meta group is led here.
  *
- * A request is the text after the verb. Its reply is one JSON object, or an error. These are for operators:
+ * A request is the text after the verb. Its reply is one JSON object (but see attachment.h), or an error. These are for operators:
  *
  *     ADD table region [STREAM]            {}  The region has begun to join. STREAM first switches a missing stream on
  *     REMOVE table region [FORCE] [DROP]   {"state":"leaving"} or {"state":"removed"}. It may be this region
@@ -27,7 +27,7 @@
  *                                           "received":0,"duplicates":0,"conflicts":0,"clock_ahead_ms":0,"missing_ms":0,
  *                                           "paused":true,"modules_differ":true,"problem":".."}]}]}
  *
- * Each is answered within about 15 s. Repeat a WAIT that is not done. VERIFY covers one page, and the last has no "next". It
+ * Each is answered within about 15 s, or later on a slow link. Repeat a WAIT that is not done. VERIFY covers one page, and the last has no "next". It
  * shows at most 100 differences. LIST shows the other regions, and one that a module names but that has not joined is
  * "absent". "problem", "percent", "missing_ms", "paused" and "modules_differ" appear only where they apply, and "lag_ms" only
  * if it is known. With "never_heard", "missing_ms" counts from this node's start.
@@ -51,8 +51,8 @@ struct pl_regions_driver {
     bool (*leads_meta)(void *state);
     /** Take `op` to the leader that it needs, on any node. `op->done` follows exactly once. `op->owner` is not the driver's. */
     void (*run)(void *state, struct pl_operation *op);
-    /** Send "REGION " and `request` to `names[region]`. pl_regions_replied() follows exactly once, within `timeout_ms`. For a PULL,
-     * that time should not count while the link is busy with other replies. A HELLO should not wait behind those. */
+    /** Send "REGION " and `request` to `names[region]`. pl_regions_replied() follows exactly once, within `timeout_ms`.
+     * That time should not count while the link is busy with a large reply. A HELLO should not wait behind those. */
     void (*send)(void *state, uint32_t region, struct pl_bytes request, uint32_t timeout_ms,
                  struct pl_region_call *call);
     /**

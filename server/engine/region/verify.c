@@ -11,7 +11,7 @@
  */
 enum {
     SCAN_PAGES = 8,
-    SCAN_BYTES = 2 << 20,
+    SCAN_BYTES = 256 << 10, /* changes wait behind such a reply */
     SUSPECTS_MAX = 1024,
     SUSPECT_BYTES = 256 << 10,
     SHOWN_MAX = 100,

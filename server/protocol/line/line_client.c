@@ -18,6 +18,7 @@ enum {
     PAUSE_MS_MAX = 1000,
     PROOF_DELAY_MS = 5000, /* after anybody's wrong secrets, a server delays its verdict by up to 4 s */
     PINGS_IN_SILENCE = 4,
+    PATIENT_TIMEOUTS_MAX = 15, /* a reply that never comes must not hide behind others for good */
     PING_TAG = 0,
     TAG_DIGITS_MAX = 18,
     QUOTED_BYTES_MAX = 400,
@@ -211,7 +212,9 @@ static void fail_unrepeatable(struct pl_line_client *c, const struct pl_reason *
 
 static bool is_overdue(const struct pl_line_client *c, const struct request *request)
 {
-    uint64_t since_ms = request->tag == NO_TAG ? c->advanced_ms : request->is_patient ? c->busy_ms : 0;
+    bool is_patient = request->is_patient &&
+                      now_ms(c) - request->began_ms < (uint64_t)request->timeout_ms * PATIENT_TIMEOUTS_MAX;
+    uint64_t since_ms = request->tag == NO_TAG ? c->advanced_ms : is_patient ? c->busy_ms : 0;
 
     return now_ms(c) >= (since_ms > request->began_ms ? since_ms : request->began_ms) + request->timeout_ms;
 }

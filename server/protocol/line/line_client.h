@@ -86,7 +86,10 @@ enum {
     PL_LINE_CLIENT_WRITE = 1 << 1,
     /* If its connection ends, it is sent again to the next address. It may then run after requests that followed it. */
     PL_LINE_CLIENT_REPEATABLE = 1 << 2,
-    /* Its time counts from when a large reply last made progress, because its own may wait behind that on a slow link. */
+    /*
+     * Its time counts from when a large reply last made progress, because its own may wait behind that on a slow link. It ends after
+     * 15 times its time in any case.
+     */
     PL_LINE_CLIENT_PATIENT = 1 << 3,
 };
 
