@@ -135,6 +135,7 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
     for (reads = reads_of(op); pl_read_set_take(&reads, &read);)
         most++;
     pl_attempt_deinit(attempt);
+    attempt->large_bytes = 0;
     attempt->shares = calloc(most, sizeof *attempt->shares);
     attempt->parts = calloc(most, sizeof *attempt->parts);
     if (most > SEARCHED_SHARES_MAX)
@@ -209,8 +210,21 @@ static bool may_only_validate(const struct pl_attempt *attempt, uint16_t own_gro
     return stores_nothing(attempt, op);
 }
 
-/* What a link of 1 Mbit/s carries between two repeats. A part that was lost in a failover must still be in time. */
-enum { BYTES_PER_REPEAT = 12500, SKIPPED_REPEATS_MAX = 9 };
+enum {
+    LARGE_BYTES = 8 << 10,
+    REPEATS_PER_PROBE = 5,
+    TRANSIT_BYTES_PER_MS =
+        40, /* a third of 1 Mbit/s: a prepare goes to the leader, and from there to two followers */
+    TRANSIT_MS_MAX = 100000, /* within PL_TOKEN_COMMIT_MS */
+};
+
+static void note_size(struct pl_attempt *attempt, struct pl_attempt_part *part, size_t bytes)
+{
+    part->is_large = bytes > LARGE_BYTES;
+    attempt->large_bytes += part->is_large ? bytes : 0;
+    attempt->transit_ms =
+        (uint32_t)MAX(attempt->transit_ms, MIN(attempt->large_bytes / TRANSIT_BYTES_PER_MS, TRANSIT_MS_MAX));
+}
 
 /*
  * The own items were read with the writes that are still in flight. A validation leaves only when those are applied. Otherwise the
@@ -244,8 +258,7 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, cons
         return rc;
     }
     attempt->parts[part].state = PL_PART_SENT;
-    attempt->parts[part].repeats_left =
-        (uint32_t)MIN(rpcs->message.len / BYTES_PER_REPEAT, SKIPPED_REPEATS_MAX);
+    note_size(attempt, &attempt->parts[part], rpcs->message.len);
     pl_rpc_queue_send(rpcs, attempt->parts[part].group, PL_MESSAGE_PREPARE,
                       prepare.only_validates ? turn->newest_batch(turn) : 0);
     return 0;
@@ -268,14 +281,11 @@ static bool has_moved(const struct pl_attempt *attempt, struct pl_rpc_queue *rpc
     return false;
 }
 
-static bool is_due(struct pl_attempt_part *part, bool again)
+/* A copy of a large prepare would hold up a slow link for as long again. If the first was lost, the probe ends the attempt. */
+static void send_probe(const struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, uint32_t part)
 {
-    if (!again || part->state != PL_PART_SENT)
-        return part->state == PL_PART_UNSENT;
-    if (part->repeats_left == 0)
-        return true;
-    part->repeats_left--;
-    return false;
+    pl_prepare_message_write_probe(attempt->id, (uint16_t)part, &rpcs->message);
+    pl_rpc_queue_send(rpcs, attempt->parts[part].group, PL_MESSAGE_PREPARE, 0);
 }
 
 int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
@@ -292,9 +302,17 @@ int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
         attempt->first = 0;
         first = NULL;
     }
-    for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++)
-        if ((first == NULL || part == first->part) && is_due(&attempt->parts[part], again))
+    for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++) {
+        const struct pl_attempt_part *at = &attempt->parts[part];
+        bool is_repeat = again && at->state == PL_PART_SENT;
+
+        if (first != NULL && part != first->part)
+            continue;
+        if (at->state == PL_PART_UNSENT || (is_repeat && !at->is_large))
             rc = send_part(attempt, rpcs, turn, op, part);
+        else if (is_repeat && attempt->repeats % REPEATS_PER_PROBE == 0)
+            send_probe(attempt, rpcs, part);
+    }
     return rc;
 }
 

@@ -20,8 +20,8 @@ struct pl_attempt_part {
     uint16_t group;
     enum { PL_PART_UNSENT, PL_PART_SENT, PL_PART_ANSWERED } state;
     uint32_t child_count;
-    uint32_t repeats_left; /* that leave it out, because it is large and may still be on its way */
-    bool only_validates;   /* see struct pl_prepare_message */
+    bool is_large;       /* so it is sent only once, and its repeats are probes (messages.h) */
+    bool only_validates; /* see struct pl_prepare_message */
 };
 
 /** Zeroes, with the first three fields set, are one without shares. */
@@ -39,7 +39,10 @@ struct pl_attempt {
         *positions; /* by partition: 1 + the position of its share. NULL unless the transaction is large */
     uint32_t first; /* 1 + the partition whose group is asked before the others; 0: none */
 
-    uint32_t repeats; /* of its prepares or resolves */
+    uint32_t repeats;     /* of its prepares or resolves */
+    uint64_t large_bytes; /* of its large prepares */
+    uint32_t
+        transit_ms; /* that a slow link needs for them, or for those of an earlier attempt. The deadlines are so much later */
 
     /* All parts are prepared with this version, so that a backup has all of the transaction or nothing. */
     uint64_t catalog_version;

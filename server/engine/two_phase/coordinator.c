@@ -219,6 +219,11 @@ static void fail(struct pl_coordinator *c, struct transaction *t, int rc)
     release(c, t);
 }
 
+static bool is_overdue(const struct pl_leader_turn *turn, const struct transaction *t)
+{
+    return pl_leader_turn_is_overdue(turn, t->since_ns + t->attempt.transit_ms * PL_MS_NS);
+}
+
 static void time_out(struct pl_coordinator *c, struct transaction *t, const struct pl_leader_turn *turn)
 {
     uint16_t group = c->rpcs->group;
@@ -232,9 +237,9 @@ static void time_out(struct pl_coordinator *c, struct transaction *t, const stru
         fail(c, t,
              pl_operation_refuse(
                  t->op, PL_ECLOSED,
-                 "the transaction could not commit within %d s, and nothing was done: g%u has no "
+                 "the transaction could not commit within %u s, and nothing was done: g%u has no "
                  "leader, or other transactions keep its items locked",
-                 PL_CROSS_GROUP_WAIT_MS / 1000, group));
+                 (PL_CROSS_GROUP_WAIT_MS + t->attempt.transit_ms) / 1000, group));
 }
 
 static void rest(struct pl_coordinator *c, struct transaction *t, uint64_t due_ns)
@@ -297,7 +302,8 @@ static bool has_waited_for_resolves(const struct pl_leader_turn *turn, struct tr
         t->since_ns = turn->now_ns;
         return false;
     }
-    return turn->is_stopping || pl_timed_wait_passed(turn->now_ns, t->since_ns, PL_RESOLVE_WAIT_MS);
+    return turn->is_stopping ||
+           pl_timed_wait_passed(turn->now_ns, t->since_ns, PL_RESOLVE_WAIT_MS + t->attempt.transit_ms);
 }
 
 /* No client waits for a trigger, unless it replays a dead letter. After an error, a webhook would repeat its writes. */
@@ -566,7 +572,7 @@ static void end_rest(struct pl_coordinator *c, const struct pl_leader_turn *turn
 {
     const struct transaction *twin = find_twin(c, t);
 
-    if (!pl_leader_turn_is_overdue(turn, t->since_ns) && t->attempt.id.retry < UINT16_MAX) {
+    if (!is_overdue(turn, t) && t->attempt.id.retry < UINT16_MAX) {
         if (twin == NULL && may_write(turn))
             begin_attempt(c, turn, t);
         else
@@ -690,7 +696,7 @@ static void advance(struct pl_coordinator *c, struct pl_leader_turn *turn, struc
         end_rest(c, turn, t);
         break;
     case PREPARING:
-        if (pl_leader_turn_is_overdue(turn, t->since_ns))
+        if (is_overdue(turn, t))
             time_out(c, t, turn);
         else
             keep_preparing(c, turn, t, true);

@@ -37,11 +37,8 @@ void pl_prepare_message_copy_child(struct pl_operation *to, const struct pl_oper
         to->asked.item.bytes.data = NULL; /* a final DELETE has no key item */
 }
 
-void pl_prepare_message_write(const struct pl_prepare_message *prepare, struct pl_buf *out)
+static void write_head(const struct pl_prepare_message *prepare, struct pl_buf *out)
 {
-    const struct pl_operation *op = &prepare->op;
-    size_t begun;
-
     pl_lock_id_put(out, prepare->attempt);
     pl_fields_put(out, prepare->part, 2);
     pl_priority_put(out, prepare->priority);
@@ -52,6 +49,19 @@ void pl_prepare_message_write(const struct pl_prepare_message *prepare, struct p
         out, (prepare->holds_nothing ? HOLDS_NOTHING : 0) | (prepare->only_validates ? ONLY_VALIDATES : 0),
         1);
     pl_fields_put(out, prepare->commit.seed, 8);
+}
+
+void pl_prepare_message_write_probe(struct pl_lock_id attempt, uint16_t part, struct pl_buf *out)
+{
+    write_head(&(struct pl_prepare_message){ attempt, part, .catalog_version = UINT64_MAX }, out);
+}
+
+void pl_prepare_message_write(const struct pl_prepare_message *prepare, struct pl_buf *out)
+{
+    const struct pl_operation *op = &prepare->op;
+    size_t begun;
+
+    write_head(prepare, out);
     pl_fields_put_sized(out, prepare->commit.reads);
     begun = pl_fields_begin_sized(out);
     pl_wire_write_request(op, out);

@@ -42,6 +42,12 @@ struct pl_prepare_message {
 /** The children are prepared. They may be shallow copies, and only what an evaluation needs is sent. */
 void pl_prepare_message_write(const struct pl_prepare_message *prepare, struct pl_buf *out);
 
+/**
+ * A *probe* is a prepare without a request, and with a catalog version that no group has. Every release answers it with RETRY, after
+ * its answers to earlier messages. Since 0.7.0 it is ignored while the attempt waits for locks.
+ */
+void pl_prepare_message_write_probe(struct pl_lock_id attempt, uint16_t part, struct pl_buf *out);
+
 /** Make `to` such a copy. It owns nothing. */
 void pl_prepare_message_copy_child(struct pl_operation *to, const struct pl_operation *child);
 

@@ -513,6 +513,7 @@ static void hear_prepare(struct pl_participant *participant, struct pl_leader_tu
                          struct pl_bytes body)
 {
     struct waiter *waiter = calloc(1, sizeof *waiter + sizeof waiter->prepare[0]);
+    bool is_new;
     int rc;
 
     if (waiter == NULL)
@@ -521,10 +522,10 @@ static void hear_prepare(struct pl_participant *participant, struct pl_leader_tu
     waiter->since_ns = turn->now_ns;
     rc = pl_prepare_message_read(body, turn->writer.catalog->tables, turn->writer.partition_count,
                                  waiter->prepare);
-    if (rc == PL_EMOVED || (rc == 0 && pl_holds_has(&participant->holds, waiter->prepare->attempt)))
+    is_new = (rc == 0 || rc == PL_EMOVED) && *find_prepare(participant, waiter->prepare->attempt) == NULL;
+    if (is_new && (rc == PL_EMOVED || pl_holds_has(&participant->holds, waiter->prepare->attempt)))
         answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_RETRY });
-    else if (rc == 0 && *find_prepare(participant, waiter->prepare->attempt) == NULL &&
-             begin_prepare(participant, turn, waiter))
+    else if (is_new && begin_prepare(participant, turn, waiter))
         return;
     free_waiter(waiter);
 }

@@ -983,6 +983,103 @@ static void an_own_item_whose_condition_fails_is_locked_until_all_reasons_are_kn
           transaction.children[1].reply.rc == PL_ECONDITION);
 }
 
+/* ---- a large prepare ---------------------------------------------------------------------------------- */
+
+enum { LARGE_BYTES = 200000, LARGE_MS = 5000 }; /* and the time that it gets for them */
+
+/* `kept` is the PREPARE afterwards. */
+static void begin_large(struct pl_operation *op)
+{
+    static char text[LARGE_BYTES];
+    struct pl_buf values = { 0 };
+
+    memset(text, 'x', sizeof text - 1);
+    rig_prepare(&coordinator, op, HERE, "SET T = \"x\"");
+    pl_buf_append_format(&values, "{\"P\":%d,\"T\":\"%s\"}", HERE, text);
+    pl_operation_deinit(op->children);
+    pl_operation_init(op->children, PL_OP_PUT);
+    op->children->asked.table_name = pl_str("Items");
+    CHECK(pl_json_read_item(pl_buf_view(&values), PL_JSON_PLAIN, &op->children->arena, &op->children->bytes,
+                            &op->children->asked.item, NULL) == 0);
+    pl_buf_deinit(&values);
+    CHECK(pl_prepare_transaction(op, coordinator.catalog.tables, RIG_PARTITIONS) == 0);
+    op->plan.partition = 0;
+    CHECK(pl_coordinator_begin(coordinator.coordinator, &coordinator.turn, op) == 0);
+    rig_take(&coordinator, &kept);
+    CHECK(kept.len > LARGE_BYTES);
+}
+
+/* What the coordinator sends meanwhile queues behind `kept`. */
+static void queue_for_ms(int ms)
+{
+    for (; ms > 0; ms -= 100) {
+        rig_pass_ms(&coordinator, 100);
+        rig_take(&coordinator, &messages);
+        pl_buf_append_bytes(&kept, pl_buf_view(&messages));
+    }
+}
+
+static void a_large_prepare_crosses_a_slow_link_once_and_commits(void)
+{
+    begin();
+    begin_large(&transaction);
+    queue_for_ms(LARGE_MS + 2000);
+    CHECK(coordinator.replies == 0 && kept.len < LARGE_BYTES + 2000);
+    rig_hear(&participant, pl_buf_view(&kept));
+    exchange();
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == 0 && has_item() && locks() == 0);
+}
+
+static void a_large_prepare_that_was_lost_is_sent_again_soon(void)
+{
+    begin();
+    begin_large(&transaction);
+    for (int ms = 0; ms < 1000; ms += 100) {
+        rig_pass_ms(&coordinator, 100);
+        exchange();
+    }
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == 0 && has_item() && locks() == 0);
+}
+
+static void hear_only_prepares(void)
+{
+    for (struct pl_fields in = { .rest = pl_buf_view(&kept) }; pl_fields_remain(&in);) {
+        uint64_t kind = pl_fields_take(&in, 1, UINT8_MAX);
+        struct pl_bytes body = pl_fields_take_sized(&in);
+
+        if (kind == PL_MESSAGE_PREPARE)
+            pl_participant_hear(participant.participant, &participant.turn, 0, PL_MESSAGE_PREPARE, body);
+    }
+}
+
+static void a_large_prepare_keeps_its_place_while_it_waits_for_a_lock(void)
+{
+    struct pl_operation large;
+
+    begin();
+    lock_the_item(SET_G(1));
+    carry(&participant, &coordinator);
+    carry(&coordinator, NULL); /* the RESOLVE */
+    begin_large(&large);
+    queue_for_ms(1000);
+    hear_only_prepares();
+    CHECK(pl_participant_stats(participant.participant).waiters == 1 && !carry(&participant, NULL));
+    rig_pass_ms(&coordinator, 100);
+    exchange();
+    CHECK(coordinator.replies == 2 && large.reply.rc == 0);
+    CHECK(pl_coordinator_stats(coordinator.coordinator).retries == 0);
+    end();
+    pl_operation_deinit(&large);
+}
+
+static void a_large_prepare_without_an_answer_still_ends(void)
+{
+    begin();
+    begin_large(&transaction);
+    queue_for_ms(LARGE_MS + PL_CROSS_GROUP_WAIT_MS + 200);
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == PL_ECLOSED);
+}
+
 int main(void)
 {
     RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
@@ -1034,6 +1131,10 @@ int main(void)
     RUN(own_locks_end_with_their_term);
     RUN(an_own_read_keeps_a_younger_writer_away);
     RUN(an_own_item_whose_condition_fails_is_locked_until_all_reasons_are_known);
+    RUN(a_large_prepare_crosses_a_slow_link_once_and_commits);
+    RUN(a_large_prepare_that_was_lost_is_sent_again_soon);
+    RUN(a_large_prepare_keeps_its_place_while_it_waits_for_a_lock);
+    RUN(a_large_prepare_without_an_answer_still_ends);
     end();
     pl_sequences_deinit(&sequences);
     pl_buf_deinit(&messages);
