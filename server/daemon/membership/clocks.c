@@ -101,14 +101,24 @@ static void insert(int64_t *ascending, int count, int64_t ms)
     ascending[count] = ms;
 }
 
-static struct readings gather(const struct pl_roster *roster)
+/* A status is too low by the time that it has travelled. If the clock has really stepped back, the next answer shows that. */
+static int64_t reading_of(struct pl_clocks *clocks, const struct pl_roster_node *node)
+{
+    const struct pl_clock_span *span = find_span(clocks, node->node);
+
+    return span->node == node->node && span->low_ms > node->clock_offset_ms ? span->low_ms
+                                                                            : node->clock_offset_ms;
+}
+
+static struct readings gather(struct pl_clocks *clocks, const struct pl_roster *roster)
 {
     struct readings all = { .count = 0 };
 
     for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
         if (!node->has_clock || !pl_roster_is_member(roster, node))
             continue;
-        insert(all.offsets_ms, all.count++, node->clock_offset_ms);
+        insert(all.offsets_ms, all.count++,
+               node == roster->each ? node->clock_offset_ms : reading_of(clocks, node));
         all.voters += pl_roster_votes(roster, node);
     }
     return all;
@@ -231,7 +241,7 @@ enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_rost
 
     self->has_clock = true;
     self->clock_offset_ms = own_offset_ms(clocks);
-    all = gather(roster);
+    all = gather(clocks, roster);
     if (!are_enough(clocks, &all, &roster->standing.members))
         return PL_CLOCK_UNCOMPARED;
     median_ms = all.offsets_ms[all.count / 2];
@@ -261,7 +271,8 @@ enum pl_clock_verdict pl_clocks_report(struct pl_clocks *clocks, struct pl_roste
     if ((verdict == PL_CLOCK_RIGHT || verdict == PL_CLOCK_WRONG) && clocks->agreeing > 1)
         agreed_ms = (int64_t)pl_clocks_now_ms(clocks) + atomic_load(&clocks->agreed_offset_ms);
     if (verdict == PL_CLOCK_DISPUTED)
-        pl_trusted_clock_note_lead(trust, roster->each[0].clock_offset_ms - gather(roster).offsets_ms[0]);
+        pl_trusted_clock_note_lead(trust,
+                                   roster->each[0].clock_offset_ms - gather(clocks, roster).offsets_ms[0]);
     if (verdict == PL_CLOCK_UNCOMPARED)
         result = PL_COMPARISON_AWAITED;
     else if (verdict == PL_CLOCK_RIGHT)

@@ -128,11 +128,28 @@ static void delays_do_not_move_a_right_clock(void)
     }
 }
 
+static void statuses_that_wait_on_a_slow_link_do_not_make_a_clock_wrong(void)
+{
+    boot_as_third(0);
+    measure_both(2, 1);
+    passed_ms += 30000;
+    for (uint16_t node = 2; node <= 3; node++) {
+        pl_clocks_note(&clocks, pl_roster_find_or_add(&roster, node), NOON_MS + passed_ms - 25000);
+        CHECK(pl_clocks_compare(&clocks, &roster) == PL_CLOCK_RIGHT && clocks.agreeing == 3);
+    }
+    measure_both(25000, 24999);
+    CHECK(pl_clocks_compare(&clocks, &roster) == PL_CLOCK_RIGHT && error_ms() == 0);
+    measure(2, -25000, 2, 1);
+    measure(3, -25000, 2, 1);
+    CHECK(pl_clocks_compare(&clocks, &roster) == PL_CLOCK_WRONG);
+}
+
 int main(void)
 {
     RUN(a_small_step_is_followed_only_when_both_have_made_it);
     RUN(of_two_measured_clocks_the_earlier_one_counts_unless_it_has_stepped_far);
     RUN(a_third_node_replaces_a_clock_that_is_a_little_wrong);
     RUN(delays_do_not_move_a_right_clock);
+    RUN(statuses_that_wait_on_a_slow_link_do_not_make_a_clock_wrong);
     return test_summary();
 }
