@@ -42,6 +42,7 @@ struct pl_table_script {
     const struct pl_program_definition *definition; /* not NULL: `module` is a view of one of its parts */
     struct pl_module module;
     struct pl_functions functions;
+    uint32_t defined_at; /* in element `i` of `tables`: which element has definition `i` */
 };
 
 struct pl_script {
@@ -60,6 +61,7 @@ struct pl_script {
     struct pl_db db;                /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
     struct pl_findings findings;
+    uint32_t table_count;
     uint32_t
         file_count; /* of top-level files and parts of a program, each of which has an element in `tables` */
     struct pl_table_script tables[];
@@ -160,6 +162,15 @@ static int finish_loading(struct pl_script *script, struct pl_reason *why)
 {
     pl_variables_loaded(script->variables);
     return pl_sandbox_call(script->sandbox, UINT32_MAX, freeze_globals, NULL, why);
+}
+
+/* The shard walks the definitions in its regular checks, and there can be thousands. */
+static void number_tables(struct pl_script *script)
+{
+    script->table_count = 0;
+    for (uint32_t i = 0; i < script->file_count; i++)
+        if (script->tables[i].module.table != NULL)
+            script->tables[script->table_count++].defined_at = i;
 }
 
 /* A state with the functions of all files, from the texts. On failure there is none. */
@@ -270,6 +281,7 @@ static struct pl_script *new_script(const struct pl_script_limits *limits, struc
             script->tables[script->file_count++] =
                 (struct pl_table_script){ .script = script, .file = &script->files.all[i] };
     add_parts(script, &parts);
+    number_tables(script);
     return script;
 }
 
@@ -283,6 +295,7 @@ static int load(struct pl_script *script, struct pl_script **out, struct pl_reas
         return PL_ENOMEM;
     }
     rc = redact(script, make_state(script, why), why);
+    number_tables(script);
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
             rc = name_module(&script->tables[i], why);
@@ -349,20 +362,12 @@ const struct pl_lua_files *pl_script_files(const struct pl_script *script)
 
 uint32_t pl_script_table_count(const struct pl_script *script)
 {
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < script->file_count; i++)
-        count += script->tables[i].module.table != NULL;
-    return count;
+    return script->table_count;
 }
 
 struct pl_table *pl_script_definition(const struct pl_script *script, uint32_t i)
 {
-    const struct pl_table_script *file = script->tables;
-
-    while (file->module.table == NULL || i-- > 0)
-        file++;
-    return file->module.table;
+    return script->tables[script->tables[i].defined_at].module.table;
 }
 
 const struct pl_routine *pl_script_routine(const struct pl_script *script, enum pl_routine_kind kind,
