@@ -130,7 +130,8 @@ static void run(struct pl_request *request)
     op->done = done;
     op->row = write_row;
     op->record = write_record;
-    op->is_abandoned = &pl_rpc_server_link(request->owner)->closing;
+    op->is_abandoned = op->name == PL_OP_REPLAY_DEAD_LETTERS ? &request->waiting.is_withdrawn
+                                                             : &pl_rpc_server_link(request->owner)->closing;
     for (uint32_t i = 0; i < op->child_count; i++) {
         op->children[i].owner = request;
         op->children[i].row = write_row;

@@ -77,6 +77,7 @@ static bool send_part(struct walk *walk, uint32_t first)
     pl_operation_reset(&walk->part, walk->op->name);
     walk->part.asked = asked;
     walk->part.row = take_row;
+    walk->part.is_abandoned = walk->op->is_abandoned;
     walk->leg.first = first;
     return pl_leg_send(&walk->leg);
 }

@@ -285,6 +285,16 @@ static inline enum pl_forward_form form_of(struct pl_request *request)
     return pl_forward_choose(request->loop, &request->op, rules);
 }
 
+/* A replay can take hours, so it also ends if its client has only closed its end, or has left another node. */
+static const atomic_bool *abandonment_of(const struct pl_request *request)
+{
+    if (request->op.name != PL_OP_REPLAY_DEAD_LETTERS)
+        return &request->link->closing;
+    return request->is_from_node
+               ? &request->waiting.is_withdrawn
+               : &pl_container_of(request->link, const struct pl_client, link)->is_abandoned;
+}
+
 static void own_operation(struct pl_request *request)
 {
     struct pl_operation *op = &request->op;
@@ -314,6 +324,7 @@ static bool run_operation(struct pl_request *request)
     struct pl_operation *op = &request->op;
     enum pl_forward_form form = request->is_scattered ? PL_SEND_LEGS : form_of(request);
 
+    op->is_abandoned = abandonment_of(request);
     if (form == PL_SEND_LEGS) {
         bool is_held = !request->is_scattered && request->may_leave != NULL && !request->may_leave(request);
 
@@ -331,7 +342,6 @@ static bool run_operation(struct pl_request *request)
     op->resume = request->may_be_cold && request->kept ? resume : NULL;
     op->sequence =
         request->is_from_node ? pl_rpc_server_sequence(request->owner, op->name) : request->sequence;
-    op->is_abandoned = &request->link->closing;
     return pl_router_run(pl_request_router(request), op) && !goes_on_counting(request);
 }
 
@@ -555,6 +565,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     if (request->line.verb->kind == PL_VERB_OPERATION && forward->kind != PL_FORWARD_READ)
         forward->keys = pl_request_keys(request->loop, &request->op);
     forward->may_wait = request->is_attempt;
+    if (request->op.name == PL_OP_REPLAY_DEAD_LETTERS)
+        forward->is_unwanted = abandonment_of(request);
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
     if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH) ||
         is_verb(request, PL_VERB_UPGRADE) || request->is_attempt)

@@ -152,11 +152,11 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
 static inline void pl_request_hold(struct pl_request *request, size_t bytes)
 {
     pl_rpc_server_hold(request->owner, bytes);
-    if (pl_call_wait_ms(&request->op) == 0)
+    if (pl_call_wait_ms(&request->op) == 0 && request->op.name != PL_OP_REPLAY_DEAD_LETTERS)
         return;
-    request->waiting = (struct pl_rpc_waiting_call){ .call = &request->op,
-                                                     .number = request->number,
-                                                     .held_bytes = (uint32_t)bytes };
+    request->waiting.call = &request->op;
+    request->waiting.number = request->number;
+    request->waiting.held_bytes = (uint32_t)bytes;
     pl_rpc_server_add_waiting(request->owner, &request->waiting);
 }
 
@@ -166,6 +166,7 @@ static inline void pl_request_end_hold(struct pl_request *request, size_t bytes)
     if (request->waiting.call != NULL)
         pl_rpc_server_remove_waiting(request->owner, &request->waiting);
     request->waiting.call = NULL;
+    atomic_store_explicit(&request->waiting.is_withdrawn, false, memory_order_relaxed);
 }
 
 /** May the leader answer such a request in this node's place? */

@@ -400,10 +400,17 @@ bool pl_waiting_call_run(struct pl_request *request)
     return true;
 }
 
+static void withdraw_forwarded(struct pl_loop *loop)
+{
+    for (struct pl_port *port = loop->meta; loop->role != NULL && port != NULL; port = port->next)
+        pl_node_link_withdraw(&port->rpc_client.link);
+}
+
 void pl_waiting_calls_tick(struct pl_loop *loop)
 {
     uint64_t now_ns = uv_hrtime();
 
+    withdraw_forwarded(loop); /* nothing announces that a replay is abandoned */
     PL_LIST_EACH (at, &loop->waiting_calls) {
         struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
 
@@ -429,8 +436,7 @@ void pl_waiting_calls_withdraw(struct pl_loop *loop)
         else
             pl_procedure_withdraw(&call->attempt->op);
     }
-    for (struct pl_port *port = loop->meta; loop->role != NULL && port != NULL; port = port->next)
-        pl_node_link_withdraw(&port->rpc_client.link);
+    withdraw_forwarded(loop);
 }
 
 static bool is_still_allowed(const struct waiting_call *call, const struct pl_access_key *old)

@@ -148,6 +148,8 @@ static void notify(struct pl_client *c)
 
 static void note_departure(struct pl_client *c)
 {
+    if (!c->has_left)
+        c->left_ms = now_ms(c);
     c->has_left = true;
     c->loop->has_departures |= c->waiting_calls > 0;
 }
@@ -338,7 +340,7 @@ static void closed(struct pl_link *link)
 
     if (c->moving_fd > 0 && end_move(c))
         return;
-    c->gone = true;
+    c->gone = c->is_abandoned = true;
     note_departure(c);
     if (c->held_bytes > 0)
         c->kind->drop_held(c);
@@ -638,6 +640,9 @@ static bool is_stalled(struct pl_client *c, uint64_t silent_ms)
            silent_ms > c->loop->options.settings.stall_timeout_ms;
 }
 
+/* A client such as nc closes its end, and still reads the replies. That looks the same as one that has exited. */
+enum { HALF_CLOSED_MS = 5000 };
+
 void pl_client_tick(struct pl_client *c, uint64_t now)
 {
     const struct pl_loop_options *options = &c->loop->options;
@@ -648,6 +653,8 @@ void pl_client_tick(struct pl_client *c, uint64_t now)
         return;
     if (c->waiting_calls > 0 && !c->link.reading)
         (void)pl_client_has_left(c); /* a blocked client is not read, so its link does not notice the end */
+    if (c->has_left && now > c->left_ms + HALF_CLOSED_MS)
+        c->is_abandoned = true;
     if (c->lingers_since_ms != 0) {
         if (now > c->lingers_since_ms + LINGER_MS)
             pl_client_cut(c);

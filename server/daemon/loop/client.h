@@ -47,6 +47,9 @@ struct pl_client {
     uint32_t waiting_calls; /* among its requests in flight */
     uint32_t parked_calls;  /* those of them that do not count towards --max-in-flight */
     bool has_left;          /* it has closed its end, or the server is stopping. Its calls wait no longer */
+    uint64_t left_ms;       /* since when */
+    atomic_bool
+        is_abandoned; /* it is closed, or has left some seconds ago. Its replays end. Any thread may read this */
 
     /* The kind sets these three. They are counted, with `input` and the link's output, after each consume() and flush. */
     size_t gathered_bytes; /* of an unfinished request that it keeps outside `input` */

@@ -294,13 +294,19 @@ static int write_request(struct pl_node_link *link, const struct pl_forward *for
     return pl_frame_finish(&link->frames, begun, PL_FRAME_REQUEST, link->free_slot);
 }
 
+static bool has_left(const struct pl_forward *forward)
+{
+    if (forward->is_unwanted != NULL)
+        return atomic_load(forward->is_unwanted);
+    return forward->may_wait && pl_container_of(forward->client, const struct pl_client, link)->has_left;
+}
+
 /* The frame for that is an OPEN with the request's number, which an older release takes for a probe. */
 static void withdraw_if_left(struct pl_node_link *link, uint32_t number)
 {
     struct pl_forward *forward = link->slots[number - 1].forward;
 
-    if (forward != NULL && forward->may_wait && !forward->is_withdrawn &&
-        pl_container_of(forward->client, const struct pl_client, link)->has_left)
+    if (forward != NULL && !forward->is_withdrawn && has_left(forward))
         forward->is_withdrawn = write_open(link, number) == 0;
 }
 

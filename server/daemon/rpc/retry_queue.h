@@ -51,6 +51,8 @@ struct pl_forward {
     bool is_routed;               /* by scatter.h: its reply does not wait until this node has applied it */
     bool
         may_wait; /* a call with WAIT that is alone in its queue. `client` is the link of a struct pl_client */
+    const atomic_bool
+        *is_unwanted;      /* of a replay: once it is true, the leader is asked to end it. May be NULL */
     bool is_withdrawn;     /* the leader has been told that this client has left */
     bool raises_watermark; /* its reply does so even if it has written nothing */
     struct pl_role

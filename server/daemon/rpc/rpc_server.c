@@ -309,6 +309,8 @@ static void withdraw(struct pl_rpc_server *c, uint32_t number)
 
         if (number != 0 && number != waiting->number)
             continue;
+        if (number == 0 && waiting->call->name == PL_OP_REPLAY_DEAD_LETTERS && !c->link.link.closing)
+            continue; /* its client is still there, and the end of the term or the server interrupts it */
         pl_procedure_withdraw(waiting->call);
         waiting->is_withdrawn = true; /* it may be set aside, and so not have begun */
         pl_list_remove(at);

@@ -89,12 +89,12 @@ bool pl_rpc_server_has_room(const struct pl_rpc_server *server);
 void pl_rpc_server_hold(struct pl_rpc_server *server, size_t bytes);
 void pl_rpc_server_release(struct pl_rpc_server *server, size_t bytes);
 
-/** A held request that may wait for long (model/call_wait.h). It does not keep the link from reading others. */
+/** A held request that may wait for long (model/call_wait.h), or a replay. It does not keep the link from reading others. */
 struct pl_rpc_waiting_call {
     struct pl_operation *call; /* NULL: it was not added */
     uint32_t number, held_bytes;
     struct pl_list link;
-    bool is_withdrawn;
+    atomic_bool is_withdrawn;
 };
 
 /** Until it is removed, the call is withdrawn if its sender asks for that, the link ends, or the loop stops. */
