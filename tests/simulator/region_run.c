@@ -412,9 +412,9 @@ static void copy_disk(struct run *run, struct region *region, const char *from, 
         ring_node_crash(&region->ring.nodes[1]);
     lossy_disk_revive(&machine->disk, &run->world.random);
     snprintf(command, sizeof command,
-             "cd '%s' && mkdir -p ../%s && rm -rf ../%s/journal && cp -r ../%s/journal ../%s/data "
-             "../%s/format ../%s",
-             machine->path, to, to, from, from, from, to);
+             "cd '%s' && mkdir -p ../%s && rm -rf ../%s/journal ../%s/data/*-piece-* && "
+             "cp -r ../%s/journal ../%s/data ../%s/format ../%s",
+             machine->path, to, to, to, from, from, from, to);
     if (system(command) != 0) /* NOLINT(cert-env33-c) */
         REGION_FAIL(&run->world, "a disk cannot be copied");
 }
