@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/text/inverted_internal.h"
 
+#include "base/prefetch.h"
+
 /* The work of one call of a compaction, and of its parts, in postings. */
 enum { COMPACTION_STEPS = 100000, STEPS_OF_ITEM = 30, STEPS_OF_TERM = 100 };
 
@@ -190,8 +192,10 @@ static int tally_string(struct pl_inverted *index, struct pl_bytes text, uint32_
         if (rc != 0)
             return rc;
         term = pl_vocabulary_term(vocabulary, number);
-        if (term->frequency == 0)
+        if (term->frequency == 0) {
+            pl_prefetch(pl_postings_walk(&term->postings).end, 1); /* where its posting will go */
             pl_buf_append(&tally->terms, &number, sizeof number);
+        }
         if (tally->terms.failed)
             return PL_ENOMEM;
         term->frequency += weight;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/text/name_set.h"
 
+#include "base/prefetch.h"
+
 #include <xxhash.h>
 
 enum { SLOTS_MIN = 4, SLOTS_MAX = 1 << 30 };
@@ -24,8 +26,13 @@ static uint32_t *find_slot(const struct pl_name_set *names, struct pl_bytes name
     for (uint32_t at = (uint32_t)hash & mask;; at = (at + 1) & mask) {
         uint32_t slot = names->slots[at];
 
-        if (slot == 0 ||
-            ((slot & ~mask) == tag && pl_bytes_equal(pl_name_set_at(names, (slot & mask) - 1), name)))
+        if (slot == 0)
+            return &names->slots[at];
+        if ((slot & ~mask) != tag)
+            continue;
+        if (names->values != NULL) /* the caller wants the value next */
+            pl_prefetch((char *)names->values + (size_t)((slot & mask) - 1) * names->value_size, 1);
+        if (pl_bytes_equal(pl_name_set_at(names, (slot & mask) - 1), name))
             return &names->slots[at];
     }
 }

@@ -3,12 +3,19 @@
 
 #include "model/text/stem.h"
 
-enum { RUN_TERMS_MAX = 256 };
+enum { RUN_TERMS_MAX = 128 };
+
+/* With the first bytes of its plain form, so that most comparisons need not fetch the term. */
+struct sorted_term {
+    uint64_t head;
+    uint32_t term;
+} __attribute__((packed, aligned(4)));
 
 /* Only the first run can be empty. */
 struct pl_sorted_terms {
-    uint32_t *terms;
+    struct sorted_term *terms;
     uint32_t count, capacity;
+    struct sorted_term first; /* a copy, except in the first run */
 };
 
 struct position {
@@ -27,7 +34,7 @@ void pl_vocabulary_deinit(struct pl_vocabulary *vocabulary, struct pl_text_memor
         pl_postings_deinit(&pl_vocabulary_term(vocabulary, i)->postings, memory);
     for (uint32_t i = 0; i < vocabulary->run_count; i++)
         pl_text_memory_free(memory, vocabulary->runs[i].terms,
-                            vocabulary->runs[i].capacity * sizeof(uint32_t));
+                            vocabulary->runs[i].capacity * sizeof(struct sorted_term));
     pl_text_memory_free(memory, vocabulary->runs, vocabulary->run_capacity * sizeof *vocabulary->runs);
     pl_name_set_deinit(&vocabulary->spellings, memory);
     pl_name_set_deinit(&vocabulary->stems, memory);
@@ -44,21 +51,33 @@ static struct pl_bytes plain_of(const struct pl_vocabulary *vocabulary, uint32_t
                                : pl_name_set_at(&vocabulary->plain_forms, plain);
 }
 
-static bool is_before(const struct pl_vocabulary *vocabulary, uint32_t term, struct pl_bytes plain)
+static uint64_t head_of(struct pl_bytes plain)
 {
-    return pl_bytes_compare(plain_of(vocabulary, term), plain) < 0;
+    char head[sizeof(uint64_t)] = { 0 };
+
+    memcpy(head, plain.data, plain.len < sizeof head ? plain.len : sizeof head);
+    return pl_get_be64(head);
+}
+
+static bool is_before(const struct pl_vocabulary *vocabulary, struct sorted_term sorted, uint64_t head,
+                      struct pl_bytes plain)
+{
+    if (sorted.head != head)
+        return sorted.head < head;
+    return pl_bytes_compare(plain_of(vocabulary, sorted.term), plain) < 0;
 }
 
 /* The position after all terms that are before `plain`. It may be the end of a run. There must be a run. */
 static struct position seek(const struct pl_vocabulary *vocabulary, struct pl_bytes plain)
 {
+    uint64_t head = head_of(plain);
     struct position position = { 0 };
     const struct pl_sorted_terms *run;
 
     for (uint32_t end = vocabulary->run_count; end - position.run > 1;) {
         uint32_t middle = (position.run + end) / 2;
 
-        if (is_before(vocabulary, vocabulary->runs[middle].terms[0], plain))
+        if (is_before(vocabulary, vocabulary->runs[middle].first, head, plain))
             position.run = middle;
         else
             end = middle;
@@ -67,7 +86,7 @@ static struct position seek(const struct pl_vocabulary *vocabulary, struct pl_by
     for (uint32_t end = run->count; position.at < end;) {
         uint32_t middle = (position.at + end) / 2;
 
-        if (is_before(vocabulary, run->terms[middle], plain))
+        if (is_before(vocabulary, run->terms[middle], head, plain))
             position.at = middle + 1;
         else
             end = middle;
@@ -91,6 +110,7 @@ static int add_run(struct pl_vocabulary *vocabulary, struct pl_text_memory *memo
     if (count > 0) {
         runs[at - 1].count -= count;
         memcpy(added.terms, runs[at - 1].terms + runs[at - 1].count, count * sizeof *added.terms);
+        added.first = added.terms[0];
     }
     memmove(runs + at + 1, runs + at, (vocabulary->run_count++ - at) * sizeof *runs);
     runs[at] = added;
@@ -165,7 +185,7 @@ static int add_term(struct pl_vocabulary *vocabulary, struct pl_text_memory *mem
     run = &vocabulary->runs[position.run];
     memmove(run->terms + position.at + 1, run->terms + position.at,
             (run->count++ - position.at) * sizeof *run->terms);
-    run->terms[position.at] = *number;
+    run->terms[position.at] = (struct sorted_term){ head_of(pl_word_form_view(&plain)), *number };
     return 0;
 }
 
@@ -224,9 +244,9 @@ void pl_vocabulary_match(const struct pl_vocabulary *vocabulary, const struct pl
     for (struct position p = seek(vocabulary, word->plain); p.run < vocabulary->run_count;
          p.run++, p.at = 0) {
         for (const struct pl_sorted_terms *run = &vocabulary->runs[p.run]; p.at < run->count; p.at++) {
-            struct pl_bytes plain = plain_of(vocabulary, run->terms[p.at]);
+            struct pl_bytes plain = plain_of(vocabulary, run->terms[p.at].term);
             bool is_whole = plain.len == word->plain.len;
-            struct pl_term_match match = { run->terms[p.at],
+            struct pl_term_match match = { run->terms[p.at].term,
                                            is_whole ? PL_HALVES_OF_WORD : PL_HALVES_OF_PREFIX };
 
             if (!(is_whole || word->is_prefix) || !pl_bytes_has_prefix(plain, word->plain))
