@@ -25,10 +25,15 @@ static bool string_has_phrase(const struct pl_query_phrase *phrase, struct pl_by
     struct pl_word word;
     uint32_t matched = 0;
 
-    for (pl_words_init(&words, text); matched < phrase->count && pl_words_take(&words, &word);)
+    for (pl_words_init(&words, text); matched < phrase->count;) {
+        if (matched == 0)
+            pl_words_skip_toward(&words, phrase->words[0]);
+        if (!pl_words_take(&words, &word))
+            return false;
         if (word.kind != PL_WORD_PAIR)
             matched = pl_phrase_advance(phrase, matched, pl_word_plain_view(&word, &form));
-    return matched == phrase->count;
+    }
+    return true;
 }
 
 static bool has_phrase(const struct pl_text_fields *fields, const struct pl_query_phrase *phrase,

@@ -59,6 +59,38 @@ static bool take_ascii(struct pl_words *words, struct pl_word *out)
     return true;
 }
 
+enum { BLOCK_BYTES = 16 };
+
+/* True if a block is ASCII, and has those two letters nowhere in a row. Compilers turn the loop into a few vector instructions. */
+static bool lacks_letters(const uint8_t *block, uint8_t first, uint8_t second)
+{
+    uint8_t found = 0;
+
+    for (int i = 0; i < BLOCK_BYTES; i++)
+        found +=
+            (uint8_t)((block[i] >> 7) | (((block[i] | 0x20) == first) & ((block[i + 1] | 0x20) == second)));
+    return found == 0;
+}
+
+void pl_words_skip_toward(struct pl_words *words, struct pl_bytes plain)
+{
+    const uint8_t *text = (const uint8_t *)words->text.data;
+    size_t at = words->at;
+
+    if (plain.len < 2 || words->is_pair_due || words->points_taken < words->point_count)
+        return;
+    while (at + BLOCK_BYTES < words->text.len &&
+           lacks_letters(text + at, (uint8_t)plain.data[0], (uint8_t)plain.data[1]))
+        at += BLOCK_BYTES;
+    if (at == words->at)
+        return;
+    /* Go back to the separator before the word that has been entered. Taking it also ends a run of neighbors. */
+    do
+        at--;
+    while (at > words->at && is_ascii_word_byte(text[at]));
+    words->at = (uint32_t)at;
+}
+
 /* ---- folded code points ----------------------------------------------------------------------------- */
 
 static void decompose_next(struct pl_words *words)

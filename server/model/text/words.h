@@ -59,6 +59,9 @@ void pl_words_init(struct pl_words *words, struct pl_bytes text);
 /** False at the end. A pair comes after its second character. */
 bool pl_words_take(struct pl_words *words, struct pl_word *out);
 
+/** Step quickly over some of the next words, but over none that has this plain form. */
+void pl_words_skip_toward(struct pl_words *words, struct pl_bytes plain);
+
 /** `spelling` is UTF-8 of at most PL_SPELLING_BYTES_MAX. */
 void pl_word_plain(struct pl_bytes spelling, struct pl_word_form *out);
 

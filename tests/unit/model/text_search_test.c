@@ -194,6 +194,36 @@ static void the_fast_path_gives_the_same_words(void)
     }
 }
 
+static int count_word(const char *text, const char *plain, bool skips)
+{
+    struct pl_word_form form;
+    struct pl_words words;
+    struct pl_word word;
+
+    pl_words_init(&words, pl_str(text));
+    for (int count = 0;; count += pl_bytes_equal(pl_word_plain_view(&word, &form), pl_str(plain))) {
+        if (skips)
+            pl_words_skip_toward(&words, pl_str(plain));
+        if (!pl_words_take(&words, &word))
+            return count;
+    }
+}
+
+static void skipping_misses_no_word(void)
+{
+    static const char *const pieces[] = { " ",  " ", "some text, ", "0123456789", " A", "e",
+                                          "E ", "é", "\u00AD",      "æ",          "東" };
+    static const char *const wanted[] = { "ae", "a", "aee", "東", "東東", "01234567890123456789e" };
+    uint64_t seed = test_seed();
+
+    for (int i = 0; i < test_count(20000, 200000); i++) {
+        const char *text = random_text(&seed, pieces, sizeof pieces / sizeof *pieces);
+        const char *plain = wanted[test_random(&seed) % (sizeof wanted / sizeof *wanted)];
+
+        CHECK_MSG(count_word(text, plain, true) == count_word(text, plain, false), "%s in %s", plain, text);
+    }
+}
+
 static const char *terms_of(const char *text)
 {
     static int32_t points[PL_SLICE_POINTS_MAX + 1];
@@ -385,6 +415,7 @@ int main(void)
     RUN(words_are_folded);
     RUN(scripts_without_spaces_give_characters_and_pairs);
     RUN(the_fast_path_gives_the_same_words);
+    RUN(skipping_misses_no_word);
     RUN(words_are_those_of_perilune_terms);
     RUN(every_character_can_be_a_query);
     RUN(every_language_has_a_stemmer);
