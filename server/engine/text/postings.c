@@ -5,7 +5,7 @@ enum {
     GAP_MAX = (1 << PL_POSTING_GAP_BITS) - 1,
     UNITS_MAX = 1024 + 4, /* of one posting: the jumps over all numbers, and a long frequency */
     OUTSIDE_MIN = 12,     /* the allocator's smallest block */
-    BLOCK_UNITS = 16,
+    BLOCK_UNITS = 32,     /* so that the sum of their gaps has 16 bits */
 };
 
 /* The bytes of the allocation, which grows by at most a quarter. */
@@ -77,21 +77,29 @@ void pl_postings_deinit(struct pl_postings *postings, struct pl_text_memory *mem
     *postings = (struct pl_postings){ 0 };
 }
 
-/* Skip a block if each of its units is a whole posting below `number`. Compilers turn the loop into a few vector instructions. */
+typedef uint16_t eight_units __attribute__((vector_size(16)));
+typedef uint64_t two_halves __attribute__((vector_size(16)));
+
+/* Skip a block if each of its units is a whole posting below `number`. */
 static bool skip_block(struct pl_postings_walk *walk, uint32_t number)
 {
-    uint16_t gaps = 0, escapes = 0;
+    eight_units units, gaps = { 0 }, escapes = { 0 };
+    uint32_t gap;
 
     if (walk->end - walk->at < BLOCK_UNITS)
         return false;
-    for (int i = 0; i < BLOCK_UNITS; i++) {
-        gaps += walk->at[i] >> PL_POSTING_FREQUENCY_BITS;
-        escapes += ((walk->at[i] + 1) & (PL_POSTING_LONG - 1)) == 0;
+#pragma GCC unroll 4
+    for (int i = 0; i < BLOCK_UNITS; i += 8) {
+        memcpy(&units, walk->at + i, sizeof units);
+        gaps += units >> PL_POSTING_FREQUENCY_BITS;
+        escapes |= (eight_units)(((units + 1) & (PL_POSTING_LONG - 1)) == 0);
     }
-    if (escapes != 0 || walk->number + gaps >= number)
+    /* The product has the sum of the four parts of 16 bits at its top. */
+    gap = (uint32_t)((((two_halves)gaps)[0] + ((two_halves)gaps)[1]) * 0x0001000100010001 >> 48);
+    if ((((two_halves)escapes)[0] | ((two_halves)escapes)[1]) != 0 || walk->number + gap >= number)
         return false;
     walk->at += BLOCK_UNITS;
-    walk->number += gaps;
+    walk->number += gap;
     return true;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/text/ranking.h"
 
+#include "base/prefetch.h"
 #include "engine/text/inverted_internal.h"
 
 #include <stdlib.h>
@@ -280,6 +281,7 @@ static inline void add_candidate(struct pl_ranking *ranking, uint32_t number, ui
     ranking->first_found = ranking->positions[number] = candidate_count(ranking);
     ranking->candidates.len += sizeof *candidate;
     pl_bit_set(ranking->is_candidate, number);
+    pl_prefetch(&pl_text_entry_at(contents_of(ranking), number)->length, 1);
 }
 
 /* Returns true if the item counts, and this is the first time that the current word is found in it. */

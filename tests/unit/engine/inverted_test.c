@@ -333,7 +333,7 @@ static void postings_keep_any_gap_and_frequency(void)
     struct pl_postings_walk walk;
 
     for (uint32_t i = 0; i < 2000; i++) {
-        bool is_odd = below(20) == 0;
+        bool is_odd = below(50) == 0;
 
         numbers[i] = i == 0 ? 0 : numbers[i - 1] + gaps[below(is_odd ? 7 : 5)];
         expected[i] = frequencies[below(is_odd ? 4 : 2)];
