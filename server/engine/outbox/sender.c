@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/outbox/sender.h"
 
+#include "base/list.h"
 #include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/outbox/receiver.h"
@@ -15,6 +16,8 @@ enum {
     STEP_MS = 5,
     REMOVE_MS = 50, /* a batch of its own would delay the next client's write, so removals are collected */
     REMOVE_RECORDS_MAX = 4096,
+    KEEP_MS = 500, /* under load, so that one change removes many records of a queue */
+    KEPT_BYTES_MAX = PL_OUTBOX_BYTES_MAX / 16, /* for one target */
     TIMEOUT_MS = 50,
     TIMEOUT_DOUBLINGS_MAX = 4,
     AGE_STEP_MS = 10, /* records that are queued within this time share a struct mark */
@@ -32,18 +35,20 @@ struct mark {
 };
 
 struct queue {
-    struct queue *next, *next_in_bucket, *next_touched;
+    struct pl_list link; /* among all */
+    struct queue *next_in_bucket, *next_touched, *next_active;
     struct pl_outbox_pair pair;
     uint64_t removed, acknowledged, sent, drawn;
     uint64_t gate;
     uint64_t catalog_version, covered; /* the records up to `covered` were made with no newer catalog */
     uint64_t bytes;
     uint64_t advanced_ns; /* when a record was last acknowledged, or it got its first */
+    uint64_t keep_ns;     /* until then, acknowledged records may stay */
     uint64_t timeout_ns;  /* of what was sent; 0: no answer is expected */
     uint16_t asked;       /* the group that it was sent to */
     uint8_t timeouts;     /* in a row */
     bool is_probing;      /* no records are sent until the target answers */
-    bool is_lagging, is_touched;
+    bool is_lagging, is_touched, is_active;
     bool
         is_own; /* this replica leads, and its group owns the source. Otherwise the queue is kept only for its waits */
     struct wait *waits, **waits_end;
@@ -56,9 +61,12 @@ struct queue {
 
 struct pl_outbox {
     struct pl_rpc_queue *rpcs;
-    struct queue *queues, *touched;
+    struct pl_list queues;
+    struct queue *touched;
+    struct queue *active; /* each step visits these. The others only have acknowledged records to remove */
     struct pl_outbox_stats stats;
     bool has_news;
+    bool has_grown; /* a record was queued since the last removals */
     uint64_t stepped_batch, step_ns, remove_ns;
     struct queue *buckets[BUCKETS];
     uint8_t silent_groups[(UINT16_MAX + 1) / 8]; /* a bit for each that has not answered an overdue queue */
@@ -69,9 +77,16 @@ struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_co
 {
     struct pl_outbox *outbox = calloc(1, sizeof *outbox + partition_count * sizeof outbox->queued_bytes[0]);
 
-    if (outbox != NULL)
-        outbox->rpcs = rpcs;
+    if (outbox == NULL)
+        return NULL;
+    outbox->rpcs = rpcs;
+    pl_list_init(&outbox->queues);
     return outbox;
+}
+
+static struct queue *queue_at(struct pl_list *link)
+{
+    return pl_container_of(link, struct queue, link);
 }
 
 static void end_wait(struct pl_outbox *outbox, struct queue *queue, struct wait **at,
@@ -92,8 +107,11 @@ static void end_wait(struct pl_outbox *outbox, struct queue *queue, struct wait 
 
 void pl_outbox_free(struct pl_outbox *outbox)
 {
-    for (struct queue *queue = outbox == NULL ? NULL : outbox->queues, *next; queue != NULL; queue = next) {
-        next = queue->next;
+    if (outbox == NULL)
+        return;
+    PL_LIST_EACH (at, &outbox->queues) {
+        struct queue *queue = queue_at(at);
+
         while (queue->waits != NULL)
             end_wait(outbox, queue, &queue->waits, NULL);
         pl_buf_deinit(&queue->marks);
@@ -123,6 +141,15 @@ static struct queue **slot_of(struct pl_outbox *outbox, struct pl_outbox_pair pa
     return at;
 }
 
+static void activate(struct pl_outbox *outbox, struct queue *queue)
+{
+    if (queue->is_active)
+        return;
+    queue->is_active = true;
+    queue->next_active = outbox->active;
+    outbox->active = queue;
+}
+
 /* NULL: no memory. */
 static struct queue *find_or_add(struct pl_outbox *outbox, struct pl_outbox_pair pair)
 {
@@ -130,8 +157,8 @@ static struct queue *find_or_add(struct pl_outbox *outbox, struct pl_outbox_pair
 
     if (*at != NULL || (*at = malloc(sizeof **at)) == NULL)
         return *at;
-    **at = (struct queue){ .next = outbox->queues, .pair = pair, .waits_end = &(*at)->waits };
-    outbox->queues = *at;
+    **at = (struct queue){ .pair = pair, .waits_end = &(*at)->waits };
+    pl_list_append(&outbox->queues, &(*at)->link);
     outbox->stats.queues++;
     return *at;
 }
@@ -179,10 +206,11 @@ static void adopt(struct pl_outbox *outbox, struct queue *queue, const struct pl
 {
     queue->removed = queue->acknowledged = queue->sent = head->removed;
     queue->drawn = head->drawn;
-    queue->gate = queue->covered = queue->timeout_ns = 0;
+    queue->gate = queue->covered = queue->timeout_ns = queue->keep_ns = 0;
     restart_clocks(queue, now_ns);
     queue->is_own = true;
     set_bytes(outbox, queue, head->bytes);
+    activate(outbox, queue);
 }
 
 /* Nobody knows whether a backfill has queued what is there, so all of it is gated. */
@@ -209,6 +237,9 @@ int pl_outbox_load(struct pl_outbox *outbox, const struct pl_leader_turn *turn, 
     struct pl_outbox_pair pair = { .source = partition };
     int rc = 0;
 
+    PL_LIST_EACH (at, &outbox->queues)
+        if (queue_at(at)->pair.target == partition)
+            activate(outbox, queue_at(at)); /* see deliver_here() */
     for (; rc == 0 && pair.target < turn->writer.partition_count; pair.target++) {
         uint8_t first[PL_OUTBOX_KEY_BYTES];
         struct pl_bytes key, value;
@@ -275,9 +306,13 @@ void pl_outbox_note(struct pl_outbox *outbox, struct pl_bytes change, uint64_t n
         if (queue == NULL || !queue->is_own)
             continue;
         set_bytes(outbox, queue, head.bytes);
+        activate(outbox, queue);
+        if (queue->removed == queue->drawn || head.removed > queue->removed)
+            queue->keep_ns = now_ns + KEEP_MS * PL_MS_NS;
         queue->removed = head.removed;
         if (head.drawn <= queue->drawn)
             continue;
+        outbox->has_grown = true;
         if (queue->acknowledged == queue->drawn)
             restart_clocks(queue, now_ns);
         else
@@ -290,10 +325,13 @@ void pl_outbox_note(struct pl_outbox *outbox, struct pl_bytes change, uint64_t n
 
 void pl_outbox_give_up(struct pl_outbox *outbox, uint32_t source)
 {
-    for (struct queue *queue = outbox->queues; queue != NULL; queue = queue->next) {
+    PL_LIST_EACH (at, &outbox->queues) {
+        struct queue *queue = queue_at(at);
+
         if (source != PL_OUTBOX_ALL && queue->pair.source != source)
             continue;
         queue->is_own = false;
+        activate(outbox, queue);
         set_bytes(outbox, queue, 0);
     }
     if (source == PL_OUTBOX_ALL)
@@ -311,9 +349,12 @@ void pl_outbox_begin(struct pl_outbox *outbox)
 
 void pl_outbox_touch(struct pl_outbox *outbox, uint32_t source)
 {
-    for (struct queue *queue = outbox->queues; queue != NULL; queue = queue->next)
+    PL_LIST_EACH (at, &outbox->queues) {
+        struct queue *queue = queue_at(at);
+
         if (queue->is_own && (source == PL_OUTBOX_ALL || queue->pair.source == source))
             touch(outbox, queue);
+    }
 }
 
 bool pl_outbox_is_touched(const struct pl_outbox *outbox)
@@ -526,6 +567,26 @@ static void remove_records(struct queue *queue, struct pl_leader_turn *turn, uin
         (void)turn->writer.append(&turn->writer, queue->pair.source, pl_buf_view(change), PL_JOURNAL_SHRINK);
 }
 
+/* The target ignores a record that comes again, so keeping one costs only its memory. */
+static bool is_due_for_removal(const struct pl_outbox *outbox, const struct queue *queue, uint64_t now_ns)
+{
+    return queue->is_own && queue->removed < queue->acknowledged &&
+           (!outbox->has_grown || now_ns >= queue->keep_ns ||
+            outbox->queued_bytes[queue->pair.target] >= KEPT_BYTES_MAX);
+}
+
+static void remove_acknowledged(struct pl_outbox *outbox, struct pl_leader_turn *turn)
+{
+    PL_LIST_EACH (at, &outbox->queues) {
+        struct queue *queue = queue_at(at);
+
+        if (is_due_for_removal(outbox, queue, turn->now_ns) && turn->may_write(turn))
+            remove_records(queue, turn, queue->acknowledged);
+    }
+    outbox->has_grown = false;
+    outbox->remove_ns = turn->now_ns + REMOVE_MS * PL_MS_NS;
+}
+
 /* The group has got the other partition too. Its writes go directly once the queue is empty, so that is emptied at once. */
 static void deliver_here(struct queue *queue, struct pl_leader_turn *turn)
 {
@@ -556,14 +617,12 @@ static void follow_store(struct queue *queue, const struct pl_leader_turn *turn)
 }
 
 /* When the records are not this leader's to send, a probe shows when they have arrived. */
-static void advance(struct pl_outbox *outbox, struct queue *queue, struct pl_leader_turn *turn, bool removes)
+static void advance(struct pl_outbox *outbox, struct queue *queue, struct pl_leader_turn *turn)
 {
     bool is_here = queue->is_own && pl_writer_owns(&turn->writer, queue->pair.target);
 
     if (is_here && queue->removed < queue->drawn)
         deliver_here(queue, turn);
-    else if (queue->is_own && removes && queue->removed < queue->acknowledged && turn->may_write(turn))
-        remove_records(queue, turn, queue->acknowledged);
     if (queue->acknowledged >= queue->drawn)
         queue->timeout_ns = 0;
     else if (queue->timeout_ns != 0 && turn->now_ns >= queue->timeout_ns)
@@ -602,40 +661,53 @@ static bool is_over(const struct queue *queue)
            (!queue->is_own || (queue->removed == queue->drawn && queue->acknowledged == queue->drawn));
 }
 
-static void step_queues(struct pl_outbox *outbox, struct pl_leader_turn *turn, bool removes)
+static bool needs_steps(const struct queue *queue, const struct pl_leader_turn *turn)
 {
-    for (struct queue **at = &outbox->queues, *queue; (queue = *at) != NULL;) {
+    return !is_over(queue) && (queue->waits != NULL || queue->acknowledged < queue->drawn ||
+                               pl_writer_owns(&turn->writer, queue->pair.target));
+}
+
+static void forget(struct pl_outbox *outbox, struct queue *queue)
+{
+    pl_list_remove(&queue->link);
+    *slot_of(outbox, queue->pair) = queue->next_in_bucket;
+    outbox->stats.queues--;
+    pl_buf_deinit(&queue->marks);
+    free(queue);
+}
+
+/* A step may append, and so activate queues. Those that are still to come in this step are active already. */
+static void step_queues(struct pl_outbox *outbox, struct pl_leader_turn *turn)
+{
+    struct queue *queue = outbox->active, *next;
+
+    for (outbox->active = NULL; queue != NULL; queue = next) {
+        next = queue->next_active;
         if (turn->term == 0)
             follow_store(queue, turn);
         else if (!is_over(queue))
-            advance(outbox, queue, turn, removes);
+            advance(outbox, queue, turn);
         end_waits(outbox, queue, turn);
         end_limited_waits(outbox, queue, turn);
         count(&outbox->stats, queue, turn->now_ns);
-        if (!is_over(queue)) {
-            at = &queue->next;
-            continue;
-        }
-        *at = queue->next;
-        *slot_of(outbox, queue->pair) = queue->next_in_bucket;
-        outbox->stats.queues--;
-        pl_buf_deinit(&queue->marks);
-        free(queue);
+        queue->is_active = false;
+        if (needs_steps(queue, turn))
+            activate(outbox, queue);
+        else if (is_over(queue))
+            forget(outbox, queue);
     }
 }
 
 void pl_outbox_step(struct pl_outbox *outbox, struct pl_leader_turn *turn)
 {
-    bool removes = turn->now_ns >= outbox->remove_ns;
-
     if (!outbox->has_news && turn->applied_batch == outbox->stepped_batch && turn->now_ns < outbox->step_ns)
         return;
     outbox->has_news = false;
     outbox->stepped_batch = turn->applied_batch;
     outbox->step_ns = turn->now_ns + STEP_MS * PL_MS_NS;
-    if (removes)
-        outbox->remove_ns = turn->now_ns + REMOVE_MS * PL_MS_NS;
+    if (turn->term != 0 && turn->now_ns >= outbox->remove_ns)
+        remove_acknowledged(outbox, turn);
     outbox->stats = (struct pl_outbox_stats){ .queues = outbox->stats.queues, .waits = outbox->stats.waits };
     pl_outbox_begin(outbox);
-    step_queues(outbox, turn, removes);
+    step_queues(outbox, turn);
 }

@@ -11,6 +11,8 @@
  *
  *     removed ≤ acknowledged ≤ sent ≤ drawn
  *
+ * While writes go on, acknowledged records stay for up to half a second, so that one change removes many. They cost a step nothing.
+ *
  * A queue that keeps a reply waiting for 3 s is *lagging*: nobody waits for it until it is empty. While its group stays
  * silent, other queues to that group lag after their first time-out. All functions belong to the shard's thread.
  */

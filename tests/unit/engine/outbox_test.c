@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: MIT */
+/* When the sender of index entries removes its records. Group 1 has the item, and group 0 its entry. */
+#include "cross_group_rig.h"
+#include "test.h"
+
+static const struct pl_outbox_pair pair = { .source = 1, .target = 0 };
+static struct rig target, source;
+static struct pl_buf messages;
+
+static void end(void)
+{
+    rig_close(&target);
+    rig_close(&source);
+    pl_buf_deinit(&messages);
+}
+
+static void begin(void)
+{
+    end();
+    rig_open(&target, 0);
+    rig_open(&source, 1);
+}
+
+static void carry(struct rig *from, struct rig *to)
+{
+    rig_take(from, &messages);
+    rig_hear(to, pl_buf_view(&messages));
+}
+
+static void exchange(void)
+{
+    carry(&source, &target);
+    carry(&target, &source);
+}
+
+static void write_item(void)
+{
+    rig_require(rig_write(&source, 1, "SET G = 0 ADD V 1") == 0);
+}
+
+static void write_every_10_ms(uint32_t ms)
+{
+    for (uint32_t passed = 0; passed < ms; passed += 10) {
+        write_item();
+        exchange();
+        rig_pass_ms(&source, 10);
+    }
+}
+
+static struct pl_outbox_head head(void)
+{
+    struct pl_outbox_head found;
+
+    rig_require(pl_outbox_get_head(&source.evaluator.view, pair, &found) == 0);
+    return found;
+}
+
+static uint64_t delivered(void)
+{
+    uint64_t last;
+
+    rig_require(pl_inbox_get(&target.evaluator.view, pair, &last) == 0);
+    return last;
+}
+
+static void under_load_one_change_removes_many_records(void)
+{
+    uint64_t changes;
+
+    begin();
+    write_every_10_ms(400);
+    CHECK(delivered() == 40 && head().removed == 0 && pl_outbox_stats(source.outbox).records == 0);
+    changes = source.batch;
+    write_every_10_ms(200);
+    CHECK(head().removed >= 50 && source.batch == changes + 20 + 1);
+}
+
+static void all_records_go_soon_after_the_last_write(void)
+{
+    begin();
+    write_every_10_ms(100);
+    rig_pass_ms(&source, 50);
+    rig_pass_ms(&source, 50);
+    CHECK(head().removed == 10 && head().bytes == 0 && pl_outbox_stats(source.outbox).queues == 0);
+}
+
+static void acknowledged_records_never_throttle_writes(void)
+{
+    begin();
+    while (head().bytes < PL_OUTBOX_BYTES_MAX / 16) {
+        write_item();
+        exchange();
+    }
+    write_item();
+    rig_pass_ms(&source, 50);
+    CHECK(head().removed > 0 && head().bytes < PL_OUTBOX_BYTES_MAX / 16);
+}
+
+static void a_record_that_has_not_arrived_is_never_removed(void)
+{
+    begin();
+    write_every_10_ms(100);
+    write_item();
+    for (int i = 0; i < 20; i++)
+        rig_pass_ms(&source, 50);
+    CHECK(head().removed == 10 && head().drawn == 11);
+}
+
+static void a_new_leader_removes_the_kept_records_at_once_although_writes_go_on(void)
+{
+    begin();
+    write_every_10_ms(100);
+    pl_outbox_give_up(source.outbox, PL_OUTBOX_ALL);
+    rig_pass_ms(&source, 0);
+    CHECK(pl_outbox_stats(source.outbox).queues == 0 && pl_outbox_load(source.outbox, &source.turn, 1) == 0);
+    write_every_10_ms(60);
+    CHECK(head().removed >= 10 && delivered() == 16);
+}
+
+static void kept_records_go_at_once_when_the_group_gains_their_target(void)
+{
+    struct pl_buf change = { 0 };
+
+    begin();
+    write_every_10_ms(30);
+    pl_inbox_put(&change, pair, delivered()); /* it moves with its partition */
+    CHECK(rig_append(&source.turn.writer, 0, pl_buf_view(&change), PL_JOURNAL_GROW) == 0);
+    pl_buf_deinit(&change);
+    source.epochs[0] = 2;
+    CHECK(pl_outbox_load(source.outbox, &source.turn, 0) == 0);
+    rig_pass_ms(&source, 0);
+    CHECK(head().removed == 3);
+}
+
+static void only_an_rpc_without_other_messages_is_for_indexes(void)
+{
+    struct pl_rpc_queue queue = { 0 };
+
+    pl_rpc_queue_send(&queue, 1, PL_MESSAGE_DELIVER, 0);
+    pl_rpc_queue_send(&queue, 1, PL_MESSAGE_DELIVERED, 0);
+    CHECK(pl_group_rpc_is_for_indexes(pl_buf_view(&queue.first->bytes)));
+    pl_rpc_queue_send(&queue, 1, PL_MESSAGE_PREPARE, 0);
+    CHECK(!pl_group_rpc_is_for_indexes(pl_buf_view(&queue.first->bytes)));
+    CHECK(!pl_group_rpc_is_for_indexes(pl_bytes("\x01\x00\x00", 3)) &&
+          !pl_group_rpc_is_for_indexes(pl_str("")));
+    pl_rpc_queue_clear(&queue);
+}
+
+int main(void)
+{
+    RUN(under_load_one_change_removes_many_records);
+    RUN(all_records_go_soon_after_the_last_write);
+    RUN(acknowledged_records_never_throttle_writes);
+    RUN(a_record_that_has_not_arrived_is_never_removed);
+    RUN(a_new_leader_removes_the_kept_records_at_once_although_writes_go_on);
+    RUN(kept_records_go_at_once_when_the_group_gains_their_target);
+    RUN(only_an_rpc_without_other_messages_is_for_indexes);
+    end();
+    return test_summary();
+}
