@@ -420,7 +420,7 @@ static void send_replies(struct pl_loop *loop)
     }
 }
 
-/* True when a node that forwards to this one has more to be read. */
+/* True when a node that forwards to this one has more to be read, or a link to this loop itself has delivered something. */
 static bool serve_cluster(struct pl_loop *loop)
 {
     bool more;
@@ -431,7 +431,7 @@ static bool serve_cluster(struct pl_loop *loop)
     pl_ports_end_turn(loop);
     more = pl_rpc_servers_flush(loop);
     pl_ports_release_snapshots(loop);
-    return more;
+    return more || loop->touched;
 }
 
 /* False: links to other nodes are still closing. */

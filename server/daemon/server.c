@@ -205,11 +205,7 @@ static int open_node(struct server *server)
     return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
-enum {
-    ELECTION_WAIT_MS = 2400, /* for a new leader, after the election time-out has passed */
-    WAITING_MAX = 10000,
-    WAITING_BYTES_MAX = 64 << 20
-};
+enum { ELECTION_WAIT_MS = 2400 }; /* for a new leader, after the election time-out has passed */
 
 static void dial(void *cluster, uint16_t node, uint32_t origin)
 {
@@ -222,11 +218,12 @@ static int open_forwarding(struct server *server)
         .role = pl_node_role(server->node),
         .self = pl_node_facts(server->node)->node,
         .loop_count = pl_frontend_loop_count(server->config),
+        .has_reserve = server->config->server.io_threads == 0 && pl_frontend_loop_count(server->config) > 1,
         .dial = dial,
         .state = server->cluster,
         .wait_ms = 2 * (uint32_t)server->config->engine.election_timeout_ms + ELECTION_WAIT_MS,
-        .waiting_max = WAITING_MAX,
-        .waiting_bytes_max = WAITING_BYTES_MAX,
+        .waiting_max = PL_LINK_POOL_WAITING_MAX,
+        .waiting_bytes_max = PL_LINK_POOL_WAITING_BYTES_MAX,
     };
 
     server->link_pool = pl_link_pool_new(&options);

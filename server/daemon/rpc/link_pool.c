@@ -87,7 +87,8 @@ void pl_link_pool_adopt(struct pl_link_pool *link_pool, uint16_t node, uint32_t 
                         struct pl_peer_socket socket)
 {
     struct pl_link_pool_link link = { .socket = socket, .node = node, .dialled = origin != 0 };
-    uint32_t at = link.dialled ? origin - 1 : node % link_pool->options.loop_count;
+    uint32_t count = link_pool->options.loop_count - link_pool->options.has_reserve;
+    uint32_t at = link.dialled ? origin - 1 : node % count;
 
     pthread_mutex_lock(&link_pool->lock);
     if (!post(&link_pool->mailboxes[at], link))

@@ -19,11 +19,14 @@
 struct pl_link_pool;
 struct pl_loop;
 
+enum { PL_LINK_POOL_WAITING_MAX = 10000, PL_LINK_POOL_WAITING_BYTES_MAX = 64 << 20 }; /* a server's */
+
 struct pl_link_pool_options {
     struct pl_role *role; /* outlives the loops */
     uint16_t self;        /* this node's number */
     uint32_t
-        loop_count; /* that take the links of other nodes. One more may join after them, and only dials */
+        loop_count;   /* that take the links of other nodes. One more may join after them, and only dials */
+    bool has_reserve; /* the last of those mostly sleeps (daemon/loop/balance.h), so it gets none */
     /** Ask for a link to `node`, which comes by pl_link_pool_adopt() or not at all. Any thread; it must not wait. */
     void (*dial)(void *state, uint16_t node, uint32_t origin);
     void *state;

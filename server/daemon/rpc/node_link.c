@@ -155,19 +155,29 @@ void pl_node_link_adopt(struct pl_node_link *link, uint16_t node, struct pl_peer
         pl_node_link_close(link);
 }
 
+static void dial_own_loop(struct pl_node_link *link, uint16_t self)
+{
+    struct pl_peer_link *server;
+    int ends[2];
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return;
+    server = pl_rpc_server_open(link->loop, self, (struct pl_peer_socket){ .fd = ends[0] });
+    pl_node_link_adopt(link, self, (struct pl_peer_socket){ .fd = ends[1] });
+    if (server != NULL && is_connected(link))
+        pl_peer_link_pair(&link->link, server);
+}
+
 static void dial(struct pl_node_link *link)
 {
     const struct pl_link_pool_options *options = options_of(link);
-    int ends[2];
 
     link->due_ms = now_ms(link) + DIAL_PAUSE_MS;
     link->is_dialling = true;
-    if (link->leader.node != options->self) {
+    if (link->leader.node != options->self)
         options->dial(options->state, link->leader.node, link->loop->origin);
-    } else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0) {
-        pl_rpc_server_open(link->loop, options->self, (struct pl_peer_socket){ .fd = ends[0] });
-        pl_node_link_adopt(link, options->self, (struct pl_peer_socket){ .fd = ends[1] });
-    }
+    else
+        dial_own_loop(link, options->self);
 }
 
 static int write_open(struct pl_node_link *link, uint32_t number)

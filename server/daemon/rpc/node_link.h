@@ -14,6 +14,7 @@ struct pl_port;
  *     none ─▸ dial ┄▸ adopt: opening ── the leader judges ─▸ ready ─▸ closing ─▸ none
  *
  * When this node has become the leader itself, the link leads to its own loop: requests that waited have no other way to go.
+ * In a ring that is the way of all its writes, so the bytes do not pass the kernel (pl_peer_link_pair()).
  * In a ring a second link leads to a replica in this node's zone, for eventual reads.
  *
  * Replies are always read, whatever clients do, and go into their forwards. Zeroes with a `loop` and a `port` are a link that is not there.

@@ -58,14 +58,14 @@ static struct pl_rpc_server *of_link(struct pl_peer_link *link)
 /* --- opening and closing --- */
 
 /* Without memory the other node finds the link closed, and dials again. */
-void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket)
+struct pl_peer_link *pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket)
 {
     struct pl_peer_link_options options = pl_loop_peer_link_options(loop, &events);
     struct pl_rpc_server *c = calloc(1, sizeof *c + loop->rpc_handlers->state_bytes);
 
     if (c == NULL) {
         pl_peer_socket_close(socket);
-        return;
+        return NULL;
     }
     c->loop = loop;
     c->port = loop->meta;
@@ -75,6 +75,7 @@ void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_sock
     c->next = loop->rpc_servers;
     loop->rpc_servers = c;
     (void)pl_peer_link_adopt(&c->link, &options, socket);
+    return &c->link;
 }
 
 static void log_end(const struct pl_rpc_server *c, const char *sentence)

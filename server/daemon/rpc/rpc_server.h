@@ -30,8 +30,8 @@ struct pl_rpc_handlers {
     void (*deinit)(struct pl_rpc_server *server);
 };
 
-/** Take over `socket`, which leads to `node`. The connection frees itself when it is closed. */
-void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket);
+/** Take over `socket`, which leads to `node`. The connection frees itself when it is closed. Returns its link, or NULL without memory. */
+struct pl_peer_link *pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket);
 
 /* For all connections of a loop. */
 

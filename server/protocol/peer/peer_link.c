@@ -394,11 +394,20 @@ int pl_peer_link_flush(struct pl_peer_link *p)
 
 enum { KEPT_BYTES_MAX = 256 * 1024 };
 
+void pl_peer_link_pair(struct pl_peer_link *a, struct pl_peer_link *b)
+{
+    a->twin = b;
+    b->twin = a;
+}
+
 int pl_peer_link_flush_frames(struct pl_peer_link *p, struct pl_buf *frames)
 {
     if (frames->len == 0)
         return 0;
-    pl_peer_link_send(p, pl_buf_view(frames));
+    if (p->twin == NULL)
+        pl_peer_link_send(p, pl_buf_view(frames));
+    else if (!p->link.closing)
+        received(&p->twin->link, pl_buf_view(frames));
     if (frames->capacity > KEPT_BYTES_MAX)
         pl_buf_deinit(frames);
     pl_buf_clear(frames);
@@ -491,6 +500,8 @@ static void closed(struct pl_link *link)
         atomic_store(&p->step->is_link_closed, true);
         return;
     }
+    if (p->twin != NULL)
+        p->twin->twin = NULL;
     if (p->detached_fd == 0) {
         pl_tls_free(p->tls);
         p->tls = NULL;

@@ -50,6 +50,7 @@ struct pl_peer_link {
     uv_connect_t connect;
     struct pl_peer_link_options options;
     struct pl_tls *tls;
+    struct pl_peer_link *twin;      /* see pl_peer_link_pair() */
     struct pl_handshake_step *step; /* at the handshaker. It has the TLS meanwhile, and nothing is read */
     struct pl_frame_reader reader;  /* its owner may change `payload_max` between two frames */
     struct pl_buf wire, plain;      /* what came while the link was held */
@@ -80,6 +81,13 @@ int pl_peer_link_flush(struct pl_peer_link *link);
 
 /** Send the frames of a turn together, as few records of TLS, and flush. `frames` is empty afterwards. */
 int pl_peer_link_flush_frames(struct pl_peer_link *link, struct pl_buf *frames);
+
+/**
+ * Two plain links on one loop are the ends of one connection. From now on pl_peer_link_flush_frames() gives the frames straight to
+ * the other end, whose `received` is called within it. So call that not from within an event, and send in no other way. The sockets
+ * only report the end of the connection.
+ */
+void pl_peer_link_pair(struct pl_peer_link *a, struct pl_peer_link *b);
 
 size_t pl_peer_link_unsent(const struct pl_peer_link *link);
 
