@@ -27,6 +27,24 @@ static void shard_changed(void *state)
     pl_watchers_notify(&host->node->watchers);
 }
 
+/* A member may get modules from its cluster at any time. */
+static bool may_run_triggers(const struct pl_node_options *options)
+{
+    return !options->no_background_work && !options->settings.is_held &&
+           (options->settings.scripts != NULL || options->cluster != NULL);
+}
+
+/* Workers that get their first trigger are woken for that, and then find these records. */
+static void shard_streamed(void *state)
+{
+    struct pl_host *host = state;
+
+    if (may_run_triggers(&host->node->options) && !pl_triggers_are_defined(host->triggers))
+        pl_watchers_notify_except_workers(&host->node->watchers);
+    else
+        pl_watchers_notify(&host->node->watchers);
+}
+
 static void shard_invalidated(void *state)
 {
     pl_watchers_notify_except_workers(&((struct pl_host *)state)->node->watchers);
@@ -112,13 +130,6 @@ static void shard_finished(void *state, struct pl_operation *first)
 }
 
 /* ---- opening ------------------------------------------------------------------------------------------ */
-
-/* A member may get modules from its cluster at any time. */
-static bool may_run_triggers(const struct pl_node_options *options)
-{
-    return !options->no_background_work && !options->settings.is_held &&
-           (options->settings.scripts != NULL || options->cluster != NULL);
-}
 
 static struct pl_workers_options workers_options(struct pl_host *host)
 {
@@ -272,6 +283,7 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
         .transport = node->cluster.transport,
         .callbacks = { .finished = shard_finished,
                        .changed = shard_changed,
+                       .streamed = shard_streamed,
                        .invalidated = shard_invalidated,
                        .turned = shard_turned,
                        .state = host },

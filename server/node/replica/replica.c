@@ -45,7 +45,7 @@ static void streamed(void *state)
 {
     struct replica *r = state;
 
-    r->callbacks.changed(r->callbacks.state);
+    r->callbacks.streamed(r->callbacks.state);
 }
 
 static void publish_tables(void *state, struct pl_tables *tables)

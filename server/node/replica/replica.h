@@ -17,8 +17,10 @@
 struct pl_replica_callbacks {
     /** Operations are finished: a list linked by `next`. Called on the shard's thread, as are the others, and on the loader's. */
     void (*finished)(void *state, struct pl_operation *first);
-    /** Stream records were applied, or the tables have changed. */
+    /** The tables have changed. */
     void (*changed)(void *state);
+    /** Stream records were applied. */
+    void (*streamed)(void *state);
     /** A reader of `invalidations` has asked to be notified, and there are some now. */
     void (*invalidated)(void *state);
     /** A member's shard has had a turn, which is every few milliseconds. It must not wait. */
