@@ -17,6 +17,7 @@ add_library(pl_engine_shard STATIC
   checkpoint.c
   code_hash.c
   commit.c
+  commit_pause.c
   clock_jump.c
   cross_group.c
   direct.c

@@ -27,6 +27,7 @@ struct pl_batch {
     size_t size_bytes; /* of the changes */
     struct pl_operation_queue operations;
     size_t operation_count;
+    size_t delivery_count;    /* messages of other groups whose index entries are among the changes */
     struct pl_tables *tables; /* the set to be published when applied; NULL: as before. One reference */
     bool must_sync;           /* sync it in every sync mode: it holds a checkpoint's record */
     uint64_t end;             /* journal position behind it, once sealed */
@@ -35,6 +36,7 @@ struct pl_batch {
     uint64_t entry; /* which it is in the group's log; 0: it changes nothing */
     uint64_t after; /* the newest entry then: it has seen no later one */
     uint64_t term;
+    uint64_t closed_ns;
     uint64_t lost_ns; /* when the node lost the lead before the batch was applied; 0: it has not */
 };
 

@@ -116,6 +116,16 @@ void pl_shard_receive_messages(struct pl_shard *shard, uint16_t from, struct pl_
     set_crossing(shard, true);
 }
 
+static void receive_entries(struct pl_shard *shard, struct pl_leader_turn *turn, uint16_t from,
+                            struct pl_bytes body)
+{
+    size_t change_count = pl_shard_gathering(shard)->change_count;
+
+    pl_outbox_receive(turn, &shard->rpcs, from, body);
+    if (pl_shard_gathering(shard)->change_count > change_count)
+        pl_shard_count_delivery(shard);
+}
+
 static void hear(struct pl_shard *shard, struct pl_leader_turn *turn, struct letter *letter)
 {
     struct pl_cross_group *x = shard->cross_group;
@@ -123,7 +133,7 @@ static void hear(struct pl_shard *shard, struct pl_leader_turn *turn, struct let
     struct pl_bytes body = pl_fields_take_sized(&letter->rest);
 
     if (kind == PL_MESSAGE_DELIVER)
-        pl_outbox_receive(turn, &shard->rpcs, letter->from, body);
+        receive_entries(shard, turn, letter->from, body);
     else if (kind == PL_MESSAGE_FETCH)
         pl_fetches_serve(&x->fetches, turn, letter->from, body);
     else if (kind == PL_MESSAGE_FETCHED)
@@ -558,6 +568,14 @@ void pl_cross_group_free(struct pl_cross_group *x)
 const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard)
 {
     return shard->cross_group == NULL ? NULL : shard->cross_group->locks;
+}
+
+bool pl_shard_has_transactions(const struct pl_shard *shard)
+{
+    const struct pl_cross_group *x = shard->cross_group;
+
+    return shard->crosses_groups &&
+           (!pl_lock_table_is_empty(x->locks) || pl_coordinator_stats(x->coordinator).operations > 0);
 }
 
 bool pl_shard_awaits_readers(const struct pl_shard *shard)

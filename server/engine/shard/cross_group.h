@@ -51,6 +51,9 @@ void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op);
 /** Call this before the last function, and the reply waits for all that the group has queued. */
 void pl_shard_touch_queues(struct pl_shard *shard);
 
+/** True if a transaction across groups holds locks here, or is coordinated here. */
+bool pl_shard_has_transactions(const struct pl_shard *shard);
+
 /** Before and after each append. See pl_outbox_reserve(). */
 int pl_shard_reserve_queues(struct pl_shard *shard, struct pl_bytes change);
 void pl_shard_note_queues(struct pl_shard *shard, struct pl_bytes change);

@@ -10,11 +10,13 @@
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
+#include "engine/shard/commit_pause.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/parked_calls.h"
+#include "engine/shard/turn.h"
 #include "storage/disk/disk_memory.h"
 
 #include <stdlib.h>
@@ -39,6 +41,8 @@ struct pl_pipeline {
     uint64_t batch_number; /* the last one given out */
     uint64_t applied_batch;
     uint64_t crowded_entry; /* this leader's last entry, if that was crowded; else 0 */
+    struct pl_commit_pause pause;
+    bool is_held_by_pause; /* at the last attempt to seal the gathering batch */
     struct pl_operation_queue finished;
     struct pl_fronts fronts;
     uint64_t synced_ns;       /* when the journal was last completely durable */
@@ -296,6 +300,17 @@ static void append_durable(struct pl_shard *shard, struct pl_batch *batch)
     shard->pipeline->durable_bytes += batch->size_bytes;
 }
 
+void pl_shard_count_delivery(struct pl_shard *shard)
+{
+    shard->pipeline->gathering->delivery_count++;
+}
+
+/* Only what a client waits for counts. Background work makes many changes beside a lone client too. */
+static size_t write_count(const struct pl_batch *batch)
+{
+    return batch->operation_count + batch->delivery_count;
+}
+
 /* In a cluster, what has gathered becomes an entry of the log. False: not now. */
 static bool close_entry(struct pl_shard *shard)
 {
@@ -303,11 +318,12 @@ static bool close_entry(struct pl_shard *shard)
 
     batch->term = pl_shard_lead_term(shard);
     if (batch->change_count > 0) {
-        bool is_crowded = batch->operation_count > 1 && batch->size_bytes < SMALL_BATCH_BYTES &&
-                          !pl_group_is_alone(shard->group);
+        bool is_crowded = (batch->operation_count > 1 || write_count(batch) >= PL_FULL_ENTRY_WRITES) &&
+                          batch->size_bytes < SMALL_BATCH_BYTES && !pl_group_is_alone(shard->group);
 
         pl_group_set_lazy(shard->group, is_crowded);
-        batch->entry = pl_group_close(shard->group, pl_shard_now_ns(shard));
+        batch->closed_ns = pl_shard_now_ns(shard);
+        batch->entry = pl_group_close(shard->group, batch->closed_ns);
         if (batch->entry == 0)
             return false;
         shard->pipeline->crowded_entry = is_crowded ? batch->entry : 0;
@@ -329,12 +345,41 @@ bool pl_shard_awaits_commit(const struct pl_shard *shard)
            !pl_shard_is_stuck(shard);
 }
 
-static bool should_gather(const struct pl_shard *shard)
+static void begin_pause(struct pl_shard *shard, const struct pl_batch *applied)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+
+    pl_commit_pause_note(&pipeline->pause,
+                         &(struct pl_applied_entry){ .closed_ns = applied->closed_ns,
+                                                     .applied_ns = pl_shard_now_ns(shard),
+                                                     .write_count = write_count(applied),
+                                                     .waiting_count = write_count(pipeline->gathering) +
+                                                                      pl_shard_queue_length(shard) });
+}
+
+/* A transaction across groups holds its locks over several commits, so it would pay for each pause. */
+struct pl_shard_pause pl_shard_pause(const struct pl_shard *shard)
+{
+    const struct pl_commit_pause *pause = &shard->pipeline->pause;
+    size_t count = write_count(shard->pipeline->gathering);
+    uint64_t left_ns;
+
+    if (pause->end_ns == 0 || !pl_shard_is_crowded(shard) || pl_shard_has_transactions(shard))
+        return (struct pl_shard_pause){ 0 };
+    left_ns = pl_commit_pause_left_ns(pause, count, pl_shard_now_ns(shard));
+    return (struct pl_shard_pause){ .is_pausing = left_ns > 0 || shard->pipeline->is_held_by_pause,
+                                    .left_ns = left_ns,
+                                    .missing_writes = left_ns > 0 ? pause->awaited_writes - count : 0,
+                                    .is_busy = left_ns > 0 || pl_shard_awaits_commit(shard) };
+}
+
+static bool should_gather(struct pl_shard *shard)
 {
     const struct pl_batch *batch = shard->pipeline->gathering;
+    bool may_gather = batch->change_count > 0 && batch->size_bytes < SMALL_BATCH_BYTES && !batch->must_sync;
 
-    return pl_shard_awaits_commit(shard) && batch->change_count > 0 &&
-           batch->size_bytes < SMALL_BATCH_BYTES && !batch->must_sync;
+    shard->pipeline->is_held_by_pause = may_gather && pl_shard_pause(shard).left_ns > 0;
+    return shard->pipeline->is_held_by_pause || (may_gather && pl_shard_awaits_commit(shard));
 }
 
 void pl_shard_seal(struct pl_shard *shard)
@@ -343,7 +388,7 @@ void pl_shard_seal(struct pl_shard *shard)
     struct pl_batch *fresh;
     uint64_t end;
 
-    if (pipeline->in_flight != NULL || pl_shard_has_failed(shard) || should_gather(shard) ||
+    if (should_gather(shard) || pipeline->in_flight != NULL || pl_shard_has_failed(shard) ||
         (pl_batch_is_empty(pipeline->gathering) && !pipeline->gathering->must_sync &&
          !pl_group_wants_sync(shard->group)))
         return;
@@ -528,6 +573,8 @@ void pl_shard_retire_oldest(struct pl_shard *shard)
 
     if (batch->lost_ns == 0)
         pipeline->applied_batch = batch->number;
+    if (batch->lost_ns == 0 && batch->entry != 0)
+        begin_pause(shard, batch);
     finish_all(shard, batch);
     pipeline->durable = batch->next;
     pipeline->durable_bytes -= batch->size_bytes;
@@ -571,6 +618,7 @@ void pl_shard_lose_batches(struct pl_shard *shard)
     pl_fronts_forget(&pipeline->fronts);
     drop_gathering(shard);
     pipeline->crowded_entry = 0;
+    pipeline->pause = (struct pl_commit_pause){ 0 };
     lose_batch(shard, pipeline->in_flight);
     for (struct pl_batch *batch = pipeline->durable; batch != NULL; batch = batch->next)
         lose_batch(shard, batch);

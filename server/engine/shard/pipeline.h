@@ -47,7 +47,10 @@ void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
 /** The operation has its reply, which must wait until everything that it may have read is applied. */
 void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op);
 
-/** Send the gathering batch to the disk, unless another one is in flight, or it is small and pl_shard_awaits_commit(). */
+/** Another group's index entries have joined the gathering batch. A client of that group waits for them. */
+void pl_shard_count_delivery(struct pl_shard *shard);
+
+/** Send the gathering batch to the disk, unless another one is in flight, or it is small and awaits a commit or a pause's end. */
 void pl_shard_seal(struct pl_shard *shard);
 
 /** True if this leader's last entry was crowded. */
@@ -55,6 +58,15 @@ bool pl_shard_is_crowded(const struct pl_shard *shard);
 
 /** True if that entry is also not applied yet, so that new writes cannot leave at once. */
 bool pl_shard_awaits_commit(const struct pl_shard *shard);
+
+/** The pause between two entries (commit_pause.h). Zeroes: the leader is not that busy. */
+struct pl_shard_pause {
+    bool is_pausing; /* the shard needs a turn after `left_ns`, which may be 0 by now */
+    uint64_t left_ns;
+    size_t missing_writes; /* or when so many more have come */
+    bool is_busy;          /* it pauses, or awaits the commit that follows a pause. A turn is due soon */
+};
+struct pl_shard_pause pl_shard_pause(const struct pl_shard *shard);
 
 /** Like pl_shard_seal(), but also for an empty batch, and with a sync in every sync mode. */
 void pl_shard_force_sync(struct pl_shard *shard);

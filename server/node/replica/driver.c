@@ -49,8 +49,11 @@ struct pl_driver {
     pthread_mutex_t lock;      /* of everything below */
     struct pl_sleeper sleeper; /* the shard's thread */
     struct pl_operation_queue inbox;
-    uint32_t deferrable; /* this many more operations may wait for a commit, which wakes the shard anyway */
+    uint32_t
+        deferrable; /* this many more operations may wait for a commit or a pause, whose end wakes the shard */
     struct pl_driver_job *jobs_first, *jobs_last;
+    bool has_urgent_job;
+    bool defers_jobs;                                  /* that are not urgent */
     struct pl_group_message *messages, **messages_end; /* of other members */
     struct pl_round_commit commit;
     bool has_new_commit; /* that the shard's thread has not seen */
@@ -204,9 +207,9 @@ static uint64_t round_now_ms(void *state)
 /* Under the lock. */
 static bool work_waits(const struct pl_driver *driver)
 {
-    return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->jobs_first != NULL ||
-           driver->workers[PL_DISK_SYNC].done || driver->workers[PL_DISK_CHECKPOINT].done ||
-           driver->workers[PL_DISK_PREPARE].done;
+    return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->has_urgent_job ||
+           (driver->jobs_first != NULL && !driver->defers_jobs) || driver->workers[PL_DISK_SYNC].done ||
+           driver->workers[PL_DISK_CHECKPOINT].done || driver->workers[PL_DISK_PREPARE].done;
 }
 
 /* Under the lock. */
@@ -272,6 +275,22 @@ static uint64_t sleep_ms(const struct pl_driver *driver)
     return passed_ms < PL_ROUND_MEMBER_TICK_MS ? PL_ROUND_MEMBER_TICK_MS - passed_ms : 0;
 }
 
+static uint64_t sleep_ns(const struct pl_driver *driver, bool is_paced, struct pl_shard_pause pause)
+{
+    uint64_t own_ms = is_paced ? PACED_TICK_MS : sleep_ms(driver);
+    uint64_t parked_ms = pl_shard_parked_due_in_ms(driver->shard);
+    uint64_t ns = (parked_ms < own_ms ? parked_ms : own_ms) * PL_MS_NS;
+
+    return pause.is_pausing && pause.left_ns < ns ? pause.left_ns : ns;
+}
+
+static uint32_t deferrable_count(const struct pl_driver *driver, struct pl_shard_pause pause)
+{
+    if (pl_shard_awaits_commit(driver->shard) || pause.missing_writes > DEFERRED_MAX)
+        return DEFERRED_MAX;
+    return (uint32_t)pause.missing_writes;
+}
+
 /* Under the lock. A member that stops may have to wait for others, and one that does not for its own workers alone. */
 static bool may_sleep(const struct pl_driver *driver)
 {
@@ -284,9 +303,8 @@ static bool may_sleep(const struct pl_driver *driver)
 static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, struct pl_round_inbox *out)
 {
     bool is_paced = pl_shard_is_paced(driver->shard);
-    uint64_t own_ms = is_paced ? PACED_TICK_MS : sleep_ms(driver);
-    uint64_t parked_ms = pl_shard_parked_due_in_ms(driver->shard);
-    struct timespec until = pl_timed_wait_end((parked_ms < own_ms ? parked_ms : own_ms) * PL_MS_NS);
+    struct pl_shard_pause pause = pl_shard_pause(driver->shard);
+    struct timespec until = pl_timed_wait_end(sleep_ns(driver, is_paced, pause));
     struct pl_driver_job *jobs;
     bool timed_out = false;
 
@@ -296,11 +314,13 @@ static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, st
     if (driver->member)
         pl_lag_note(&driver->lag, driver->stats.last_entry, driver->stats.applied_entry, now_ms());
     driver->has_left = !driver->round.hands_over;
-    driver->deferrable = pl_shard_awaits_commit(driver->shard) ? DEFERRED_MAX : 0;
+    driver->deferrable = deferrable_count(driver, pause);
+    driver->defers_jobs = pause.is_busy;
     count_deferred(driver, driver->inbox.first);
     while (sleep && !timed_out && may_sleep(driver))
         timed_out = !pl_sleeper_sleep(&driver->sleeper, &driver->lock, &until);
     driver->deferrable = 0;
+    driver->defers_jobs = driver->has_urgent_job = false;
     if (driver->stop)
         pl_shard_stop_background_work(driver->shard);
     pl_shard_submit(driver->shard, pl_operation_queue_take_all(&driver->inbox));
@@ -585,7 +605,7 @@ void pl_driver_learn_commit(struct pl_driver *driver, uint64_t term, uint64_t en
     pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 
-void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)
+static void add_job(struct pl_driver *driver, struct pl_driver_job *job, bool is_urgent)
 {
     job->next = NULL;
     if (!driver->threads) {
@@ -599,7 +619,21 @@ void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)
     else
         driver->jobs_last->next = job;
     driver->jobs_last = job;
-    pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+    driver->has_urgent_job = driver->has_urgent_job || is_urgent;
+    if (!is_urgent && driver->defers_jobs)
+        pthread_mutex_unlock(&driver->lock);
+    else
+        pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+}
+
+void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)
+{
+    add_job(driver, job, true);
+}
+
+void pl_driver_run_soon(struct pl_driver *driver, struct pl_driver_job *job)
+{
+    add_job(driver, job, false);
 }
 
 struct call {
