@@ -19,9 +19,14 @@ local partition = require "perilune.client.partition"
 ---@field address? perilune.address  nil: home
 ---@field generation integer
 
+---@class perilune.routes.group
+---@field members table<string, boolean>
+---@field leader? string
+---@field partitions integer[]
+
 ---@class perilune.routes
 ---@field nodes table<string, perilune.routes.node>    by the text of the address
----@field groups { members: table<string, boolean>, partitions: integer[] }[]
+---@field groups perilune.routes.group[]
 ---@field partition_count integer
 ---@field key_names table<string, string>              the partition key of each table
 ---@field addresses table<integer, perilune.address>   by partition
@@ -29,8 +34,13 @@ local partition = require "perilune.client.partition"
 ---@field generation integer      grows when a key may have got another address
 ---@field writes integer
 ---@field is_used boolean         some partition has had an address
+---@field prefers_leaders boolean
+---@field sample { requests: integer, writes: integer }  the routed requests since that was last decided
 local Routes = {}
 Routes.__index = Routes
+
+local SAMPLE_REQUESTS = 128
+local LEADERS_FROM, MEMBERS_BELOW = 0.75, 0.5 -- shares of writes. They differ, because each change costs a SYNC
 
 ---@param addresses perilune.address[]
 ---@param seed number from 1 on. math.random() is the program's own, and is often not seeded
@@ -43,7 +53,7 @@ function Routes.new(addresses, seed)
   end
   return setmetatable({
     nodes = nodes, groups = {}, partition_count = 1, key_names = {}, addresses = {}, generation = 0, writes = 1,
-    is_used = false,
+    is_used = false, prefers_leaders = false, sample = { requests = 0, writes = 0 },
   }, Routes)
 end
 
@@ -54,20 +64,30 @@ function Routes:begin_generation()
   for _, node in next, self.nodes do node.missed_own = node.missed end
 end
 
+---@param group perilune.routes.group
+---@return perilune.routes.node?
+function Routes:choose_member(group)
+  local best
+  for _, node in next, self.nodes do
+    if group.members[node.name] then
+      if self.prefers_leaders and node.name == group.leader then return node end
+      if not best or node.rank < best.rank then best = node end
+    end
+  end
+  return best
+end
+
 function Routes:assign()
   local addresses = {}
   for _, group in ipairs(self.groups) do
-    local best
-    for _, node in next, self.nodes do
-      if group.members[node.name] and (not best or node.rank < best.rank) then best = node end
-    end
+    local best = self:choose_member(group)
     for _, number in ipairs(group.partitions) do addresses[number] = best and best.address end
   end
   self.addresses, self.is_used = addresses, self.is_used or next(addresses) ~= nil
   self:begin_generation()
 end
 
----@param groups { members: table<string, boolean>, partitions: integer[] }[] none turns routing off
+---@param groups perilune.routes.group[] none turns routing off
 ---@param partition_count integer
 function Routes:set_groups(groups, partition_count)
   self.groups, self.partition_count = groups, partition_count
@@ -93,6 +113,20 @@ end
 
 -- ---- requests -------------------------------------------------------------------------------------------
 
+---A write to the leader saves a hop. Reads must go where the writes go, or each would need a SYNC. So only a process
+---that mostly writes uses the leaders, and the reads of all others stay spread over the members.
+---@param request perilune.request
+function Routes:count(request)
+  local sample = self.sample
+  sample.requests, sample.writes = sample.requests + 1, sample.writes + (request.writes and 1 or 0)
+  if sample.requests < SAMPLE_REQUESTS then return end
+  local prefers_leaders = sample.writes / sample.requests >= (self.prefers_leaders and MEMBERS_BELOW or LEADERS_FROM)
+  sample.requests, sample.writes = 0, 0
+  if prefers_leaders == self.prefers_leaders then return end
+  self.prefers_leaders = prefers_leaders
+  self:assign()
+end
+
 ---@param request perilune.request
 ---@param home perilune.address
 ---@return perilune.routes.ticket? ticket nil: its partition is not known
@@ -101,6 +135,7 @@ function Routes:find(request, home)
   local key_name = next(self.addresses) and self.key_names[request.table_name]
   local number = key_name and partition.of(rawget(request.key, key_name), self.partition_count)
   if not number then return nil end
+  self:count(request)
   if self.home ~= home.text then
     self.home = home.text
     self:begin_generation()

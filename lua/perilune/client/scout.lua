@@ -68,8 +68,9 @@ local function list(value)
 end
 
 ---@param row table of `groups` in the reply to RING LEADERS
+---@return perilune.routes.group
 local function read_group(row)
-  local group = { members = {}, partitions = list(row.partitions) }
+  local group = { members = {}, leader = row.leader, partitions = list(row.partitions) }
   if row.leader then group.members[row.leader] = true end
   for _, name in ipairs(list(row.followers)) do group.members[name] = true end
   for _, name in ipairs(list(row.missing)) do group.members[name] = nil end
