@@ -210,6 +210,37 @@ static void a_link_that_is_held_gives_no_frame_and_loses_none(const char *secret
     stage_close(stage);
 }
 
+static void flush_frame(struct end *from, const char *payload)
+{
+    struct pl_buf bytes = { 0 };
+
+    pl_frame_append(&bytes, &(struct pl_frame){ .kind = PL_FRAME_MESSAGE, .payload = pl_str(payload) });
+    CHECK(pl_peer_link_flush_frames(&from->link, &bytes) == 0 && bytes.len == 0);
+    pl_buf_deinit(&bytes);
+}
+
+static void paired_links_need_no_turn_of_the_loop_and_end_like_others(void)
+{
+    struct stage *stage = stage_open(NULL, NULL);
+
+    run_until_open(stage);
+    pl_peer_link_pair(&stage->dials.link, &stage->accepts.link);
+    stage->accepts.holds = true;
+    flush_frame(&stage->dials, "a");
+    flush_frame(&stage->dials, "b");
+    CHECK(stage->accepts.frames == 1);
+    stage->accepts.holds = false;
+    pl_peer_link_go_on(&stage->accepts.link);
+    flush_frame(&stage->dials, "c");
+    CHECK(pl_bytes_equal(pl_buf_view(&stage->accepts.got), pl_str("abc")));
+    flush_frame(&stage->accepts, "last");
+    pl_peer_link_close(&stage->accepts.link);
+    flush_frame(&stage->dials, "too late");
+    run_until(stage, &stage->dials.ended);
+    CHECK(stage->accepts.frames == 3 && pl_bytes_equal(pl_buf_view(&stage->dials.got), pl_str("last")));
+    stage_close(stage);
+}
+
 static void a_side_that_is_full_is_not_read_from(void)
 {
     a_link_that_is_held_gives_no_frame_and_loses_none(one);
@@ -304,5 +335,6 @@ int main(void)
     RUN(nobody_at_the_address_is_a_reason);
     RUN(an_end_within_a_frame_is_told_from_a_good_one);
     RUN(any_bytes_are_a_sign_of_life);
+    RUN(paired_links_need_no_turn_of_the_loop_and_end_like_others);
     return test_summary();
 }
