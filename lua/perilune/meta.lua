@@ -236,6 +236,7 @@ function perilune.json.decode(text) end
 ---@field script_time_ms? integer     time limit of one call of a module's function; 100 by default
 ---@field script_memory_bytes? integer
 ---@field memory_bytes? integer       for writes between checkpoints; at most 128 MiB if unset
+---@field text_memory_bytes? integer  for text indexes; a quarter of the memory if unset
 ---@field vector_memory_bytes? integer  for cached parts of vector indexes; an eighth of the memory if unset
 ---@field compress? "off"|"on"         whether checkpoints compress what they store; "off" if unset
 ---@field runs? "keep"|"auto"|"on"|"off" whether a large store moves from LMDB to sorted runs; "keep" if unset

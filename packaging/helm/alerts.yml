@@ -116,6 +116,14 @@ groups:
           summary: "Writes at {{ $labels.instance }} wait for checkpoints {{ $value | humanizePercentage }} of the time"
           description: Raise --memory-mb, use a faster disk, or add nodes.
 
+      - alert: PeriluneTextMemory
+        expr: perilune_text_bytes / perilune_text_budget_bytes > 0.8
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Text indexes at {{ $labels.instance }} take {{ $value | humanizePercentage }} of their memory"
+          description: Raise --text-memory-mb before searches become slow or fail.
+
       - alert: PeriluneThrottling
         expr: sum without (instance) (rate(perilune_throughput_throttled_total[5m])) > 0
         for: 15m

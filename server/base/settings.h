@@ -136,6 +136,8 @@
            "journal that is kept for an archive that lags; 0 takes a quarter of the free disk space")        \
     ENGINE(is_held, CHOICE, FOR_SERVERS, "hold", "no", 0, 0, "no|yes",                                       \
            "pause expiry, trimming, triggers, jobs and migrations, to inspect a restored database")          \
+    ENGINE(text_memory_bytes, MEGABYTES, FOR_SERVERS, "text-memory-mb", "0", 0, 1048576, "MB",               \
+           "memory for text indexes; 0 takes a quarter of what is available", INT64_MAX)                     \
     ENGINE(vector_memory_bytes, MEGABYTES, FOR_SERVERS, "vector-memory-mb", "0", 0, 1048576, "MB",           \
            "memory for cached parts of vector indexes; 0 takes an eighth of what is available", INT64_MAX)   \
     ENGINE(compress, CHOICE, FOR_SERVERS, "compress", "off", 0, 0, "off|on",                                 \

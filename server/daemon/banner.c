@@ -6,10 +6,11 @@
 static void print_table(const struct pl_table *table, FILE *out)
 {
     const char *separator = " (";
+    uint32_t index_count = table->index_count + table->text_index_count;
 
     fprintf(out, "%.*s", (int)table->name.len, table->name.data);
-    if (table->index_count > 0) {
-        fprintf(out, "%s%u %s", separator, table->index_count, table->index_count == 1 ? "index" : "indexes");
+    if (index_count > 0) {
+        fprintf(out, "%s%u %s", separator, index_count, index_count == 1 ? "index" : "indexes");
         separator = ", ";
     }
     if (table->trigger_count > 0) {

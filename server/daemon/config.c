@@ -784,9 +784,9 @@ static const struct {
     { "Access",
       " tls-cert tls-key access access-keys line-access eval keys-file watch-secrets http-origins console " },
     { "Monitoring", " log-format log-level slow-ms log-rejected admin " },
-    { "Storage",
-      " partitions sync memory-mb vector-memory-mb archive-keep-mb hold compress runs runs-after-bytes"
-      " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
+    { "Storage", " partitions sync memory-mb text-memory-mb vector-memory-mb archive-keep-mb hold compress "
+                 "runs runs-after-bytes"
+                 " scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
     { "Connections", " io-threads max-connections max-line-bytes max-in-flight client-memory-mb idle-timeout "
                      "stall-timeout drain-timeout io-uring " },
     { "Lua", " script-time-ms script-memory-mb script-settings script-hosts script-proxy script-ca "

@@ -88,8 +88,10 @@ add_library(pl_model STATIC
   partiql/translate.c
   partiql/type.c
   partiql/update.c
+  text/entry.c
   text/fields.c
   text/query.c
+  text/request.c
   text/score.c
   text/snippet.c
   text/stem.c

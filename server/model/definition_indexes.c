@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/definition_reader.h"
 
+#include "model/text/stem.h"
+
 static const char dynamodb_units_max[] = "1000000000000";
 static const double UNITS_MAX = 1e12;
 
@@ -338,9 +340,10 @@ static int take_distance(const struct pl_definition_reader *l, const struct pl_d
     return pl_definition_expected(l, &at, "\"cosine\", \"euclidean\" or \"dot_product\"", json);
 }
 
-/* `vector` belongs to `index`, which has its partition key already. */
+/* `filters` and `count` belong to `index`. */
 static int take_filters(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
-                        const cJSON *object, const struct pl_index *index, struct pl_vector_index *vector)
+                        const cJSON *object, const struct pl_index *index, struct pl_key_attribute *filters,
+                        uint8_t *count)
 {
     struct pl_definition_place at = { .outer = outer, .name = "filters" };
     const cJSON *json = pl_json_get(object, "filters");
@@ -354,8 +357,8 @@ static int take_filters(const struct pl_definition_reader *l, const struct pl_de
         return pl_definition_wrong(l, &at, "expected at most %d attributes, found %d", PL_VECTOR_FILTERS_MAX,
                                    cJSON_GetArraySize(json));
     for (const cJSON *child = json->child; child != NULL; child = child->next) {
-        struct pl_definition_place here = { .outer = &at, .index = vector->filter_count };
-        struct pl_key_attribute *filter = &vector->filters[vector->filter_count];
+        struct pl_definition_place here = { .outer = &at, .index = *count };
+        struct pl_key_attribute *filter = &filters[*count];
         int rc = take_key_attribute(l, &here, child, filter);
 
         if (rc == 0)
@@ -365,7 +368,7 @@ static int take_filters(const struct pl_definition_reader *l, const struct pl_de
         if (pl_index_find_attribute(index, filter->name) != NULL)
             return pl_definition_wrong(l, &here, "the index names the attribute \"%.*s\" twice",
                                        (int)filter->name.len, filter->name.data);
-        vector->filter_count++;
+        ++*count;
     }
     return 0;
 }
@@ -392,7 +395,7 @@ static int take_vector_index(const struct pl_definition_reader *l, const struct 
     if (rc == 0 && pl_json_get(json, "partition_key") != NULL)
         rc = pl_definition_take_keys(l, at, json, 1, &index->keys);
     if (rc == 0)
-        rc = take_filters(l, at, json, index, vector);
+        rc = take_filters(l, at, json, index, vector->filters, &vector->filter_count);
     return rc != 0 ? rc : take_projection(l, at, json, index);
 }
 
@@ -417,6 +420,120 @@ static int check_vector_attribute(const struct pl_definition_reader *l,
                                        (int)name.len, name.data, vector->dimensions, other->dimensions);
     }
     return 0;
+}
+
+/* --- text indexes --- */
+
+/* `json` is a name in a list, or a weight under its name in `object`. */
+static int take_text_field(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                           const cJSON *object, const cJSON *json, struct pl_text_fields *fields)
+{
+    struct pl_definition_place here = { .outer = at, .index = fields->count };
+    struct pl_text_field *field = &fields->list[fields->count++];
+    int64_t weight = 1;
+    int rc = 0;
+
+    if (cJSON_IsObject(object))
+        rc = pl_definition_take_integer(l, at, object, json->string, 1, PL_TEXT_WEIGHT_MAX, &weight);
+    else if (!cJSON_IsString(json))
+        rc = pl_definition_expected(l, &here, "the name of an attribute", json);
+    field->weight = (uint32_t)weight;
+    return rc != 0 ? rc
+                   : pl_definition_take_text(l, at, cJSON_IsObject(object) ? json->string : json->valuestring,
+                                             PL_KEY_ATTRIBUTE_NAME_MAX, &field->name);
+}
+
+static int take_text_fields(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                            const cJSON *json, struct pl_text_fields *fields)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "text" };
+    int rc = 0;
+
+    if ((!cJSON_IsArray(json) && !cJSON_IsObject(json)) || json->child == NULL ||
+        pl_definition_is_function(json))
+        return pl_definition_expected(
+            l, &at, "a list of attributes, or their weights, like {\"Title\":3,\"Body\":1}", json);
+    if (cJSON_GetArraySize(json) > PL_TEXT_FIELDS_MAX)
+        return pl_definition_wrong(l, &at, "expected at most %d attributes, found %d", PL_TEXT_FIELDS_MAX,
+                                   cJSON_GetArraySize(json));
+    for (const cJSON *child = json->child; child != NULL && rc == 0; child = child->next)
+        rc = take_text_field(l, &at, json, child, fields);
+    return rc != 0 ? rc : pl_definition_sort(l, &at, fields->list, fields->count, sizeof *fields->list);
+}
+
+static int take_language(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                         const cJSON *json, uint8_t *language)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "language" };
+    struct pl_buf names = { 0 };
+    int rc;
+
+    *language = cJSON_IsString(json) ? pl_language_find(pl_str(json->valuestring)) : PL_LANGUAGE_NONE;
+    if (json == NULL || *language != PL_LANGUAGE_NONE)
+        return 0;
+    for (int i = 1; i <= PL_LANGUAGE_COUNT; i++)
+        pl_buf_append_format(&names, "%s %s", i == 1 ? "one of" : "", pl_language_name((uint8_t)i));
+    pl_buf_append_byte(&names, '\0');
+    rc = pl_buf_status(&names) != 0 ? PL_ENOMEM : pl_definition_expected(l, &at, names.data, json);
+    pl_buf_deinit(&names);
+    return rc;
+}
+
+static int take_text_index(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                           const cJSON *json)
+{
+    static const char *const known[] = { "text", "language", "partition_key", "filters", NULL };
+    struct pl_table *table = l->table;
+    struct pl_text_index *text = pl_arena_zalloc(&table->arena, 1, sizeof *text);
+    struct pl_index *index;
+    int rc;
+
+    if (table->text_index_count == PL_TEXT_INDEXES_MAX)
+        return pl_definition_wrong(l, at->outer, "a table has at most %d text indexes", PL_TEXT_INDEXES_MAX);
+    if (table->text_indexes == NULL)
+        table->text_indexes = pl_arena_zalloc(&table->arena, PL_TEXT_INDEXES_MAX, sizeof *index);
+    if (text == NULL || table->text_indexes == NULL)
+        return PL_ENOMEM;
+    index = &table->text_indexes[table->text_index_count++];
+    index->text = text;
+    rc = pl_definition_check_fields(l, at, json, known);
+    if (rc == 0)
+        rc = pl_definition_take_table_name(l, at, json->string, &index->name);
+    if (rc == 0)
+        rc = take_text_fields(l, at, pl_json_get(json, "text"), &text->fields);
+    if (rc == 0)
+        rc = take_language(l, at, pl_json_get(json, "language"), &text->fields.language);
+    if (rc == 0 && pl_json_get(json, "partition_key") != NULL)
+        rc = pl_definition_take_keys(l, at, json, 1, &index->keys);
+    return rc != 0 ? rc : take_filters(l, at, json, index, text->filters, &text->filter_count);
+}
+
+/* An index that lacks only "text" is told so, and not that "language" is unknown. */
+static bool is_text_index(const cJSON *json)
+{
+    return cJSON_IsObject(json) &&
+           (pl_json_get(json, "text") != NULL || pl_json_get(json, "language") != NULL);
+}
+
+/* They come last, so that the order of a definition does not decide which types are compared. */
+static int take_text_indexes(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                             const cJSON *json)
+{
+    struct pl_table *table = l->table;
+    int rc = 0;
+
+    for (const cJSON *child = json->child; child != NULL && rc == 0; child = child->next) {
+        struct pl_definition_place here = { .outer = at, .name = child->string };
+
+        if (!is_text_index(child))
+            continue;
+        rc = pl_table_index(table, pl_str(child->string)) != NULL
+                 ? pl_definition_wrong(l, &here, "two indexes have this name")
+                 : take_text_index(l, &here, child);
+    }
+    if (rc != 0 || table->text_index_count == 0)
+        return rc;
+    return pl_definition_sort(l, at, table->text_indexes, table->text_index_count, sizeof *table->indexes);
 }
 
 /* --- all indexes --- */
@@ -500,6 +617,8 @@ int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON
     for (const cJSON *child = json->child; child != NULL; child = child->next) {
         struct pl_definition_place here = { .outer = &at, .name = child->string };
 
+        if (is_text_index(child))
+            continue;
         rc = take_index(l, &here, child, &table->indexes[table->index_count]);
         if (rc != 0)
             return rc;
@@ -511,5 +630,6 @@ int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].vector != NULL && check_vector_attribute(l, &at, table->indexes[i].vector) != 0)
             return PL_EINVALID;
-    return pl_definition_sort(l, &at, table->indexes, table->index_count, sizeof *table->indexes);
+    rc = pl_definition_sort(l, &at, table->indexes, table->index_count, sizeof *table->indexes);
+    return rc != 0 ? rc : take_text_indexes(l, &at, json);
 }

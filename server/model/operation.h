@@ -22,7 +22,7 @@
     X(DELETE, WRITE)                                                                                         \
     X(QUERY, READ)                                                                                           \
     X(SCAN, READ)                                                                                            \
-    X(SEARCH, READ) /* of a vector index */                                                                  \
+    X(SEARCH, READ) /* of a vector or text index */                                                          \
     X(BATCH_GET, READ)                                                                                       \
     X(BATCH_WRITE, WRITE)                                                                                    \
     X(TRANSACT_GET, READ)                                                                                    \
@@ -175,6 +175,7 @@ struct pl_asked {
         struct pl_value
             *vector; /* SEARCH: what is searched for. It also uses `walk.index_name` and `walk.limit` */
     };
+    struct pl_asked_text *text; /* SEARCH of a text index, instead of `vector`: see text/request.h */
     enum pl_return_values returns;
     bool return_old_on_failure; /* ReturnValuesOnConditionCheckFailure: ALL_OLD */
     bool failure_costs_old;     /* PartiQL: a failed write is charged by the stored item alone */
@@ -337,8 +338,9 @@ struct pl_plan {
     } walk;
 
     union {
-        struct pl_digest digest; /* TRANSACT_WRITE with a token: of what is asked (transaction.h) */
-        uint32_t shared_grants;  /* GET, QUERY: see pl_lock_table_shared_grants() */
+        struct pl_digest digest;   /* TRANSACT_WRITE with a token: of what is asked (transaction.h) */
+        struct pl_text_plan *text; /* SEARCH of a text index */
+        uint32_t shared_grants;    /* GET, QUERY: see pl_lock_table_shared_grants() */
     };
 };
 
@@ -379,7 +381,10 @@ struct pl_reply {
     /* Of an EVAL, also one that has failed, `text` has the lines that it has printed. Of a SEARCH it has the hits (vector/hits.h). */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */
     const struct pl_item *duplicate; /* see pl_operation_duplicate() */
-    const struct pl_value *result;   /* CALL; NULL: the procedure returned nothing */
+    union {
+        const struct pl_value *result;        /* CALL; NULL: the procedure returned nothing */
+        const struct pl_text_page *text_page; /* SEARCH of a text index */
+    };
     union {
         uint64_t position; /* RECORDS: of the last record given, or the one that was asked for */
         uint64_t stamp_ms; /* LOCATE_TOKEN: for struct pl_token_home */

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/table.h"
 
+#include "model/text/stem.h"
+
 #include <stdlib.h>
+#include <xxhash.h>
 
 struct pl_table *pl_table_ref(struct pl_table *table)
 {
@@ -103,11 +106,45 @@ const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_by
     return NULL;
 }
 
+const struct pl_index *pl_table_any_index(const struct pl_table *table, struct pl_bytes name)
+{
+    const struct pl_index *index;
+
+    for (uint32_t i = 0; (index = pl_table_index_at(table, i)) != NULL; i++)
+        if (pl_bytes_equal(index->name, name))
+            return index;
+    return NULL;
+}
+
+static uint64_t hash_name(uint64_t hash, struct pl_bytes name, uint64_t detail)
+{
+    return XXH3_64bits_withSeed(name.data, name.len, hash + detail);
+}
+
+uint64_t pl_text_index_digest(const struct pl_index *index)
+{
+    const struct pl_text_index *text = index->text;
+    uint64_t hash = hash_name(0, index->name, text->fields.count + 32U * text->filter_count);
+
+    if (text->fields.language != PL_LANGUAGE_NONE)
+        hash = hash_name(hash, pl_str(pl_language_name(text->fields.language)), 0);
+    for (uint8_t i = 0; i < text->fields.count; i++)
+        hash = hash_name(hash, text->fields.list[i].name, text->fields.list[i].weight);
+    for (uint8_t i = 0; i < text->filter_count; i++)
+        hash = hash_name(hash, text->filters[i].name, text->filters[i].type);
+    for (uint8_t i = 0; i < index->keys.partition_count; i++)
+        hash = hash_name(hash, index->keys.partition[i].name, index->keys.partition[i].type);
+    return hash;
+}
+
 const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name)
 {
     for (uint8_t i = 0; index->vector != NULL && i < index->vector->filter_count; i++)
         if (pl_bytes_equal(index->vector->filters[i].name, name))
             return &index->vector->filters[i];
+    for (uint8_t i = 0; index->text != NULL && i < index->text->filter_count; i++)
+        if (pl_bytes_equal(index->text->filters[i].name, name))
+            return &index->text->filters[i];
     return pl_key_schema_find(&index->keys, name);
 }
 

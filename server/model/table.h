@@ -9,6 +9,7 @@
 #include "model/item.h"
 #include "model/key.h"
 #include "model/recovery.h"
+#include "model/text/fields.h"
 
 #include <stdatomic.h>
 
@@ -68,6 +69,15 @@ struct pl_vector_index {
     uint8_t filter_count;
 };
 
+enum { PL_TEXT_INDEXES_MAX = 5 };
+
+/** What only a text index has. Its `keys` and filters are those of a vector index. It stores nothing, so its id is 0. */
+struct pl_text_index {
+    struct pl_text_fields fields; /* sorted by name */
+    struct pl_key_attribute filters[PL_VECTOR_FILTERS_MAX];
+    uint8_t filter_count;
+};
+
 struct pl_index {
     struct pl_bytes name;
     uint32_t id; /* of the keyspace; never reused */
@@ -77,6 +87,7 @@ struct pl_index {
         has_duplicates; /* they have stopped its backfill or rebuild, until the table is altered or reloaded */
     const struct pl_vector_index
         *vector; /* NULL unless it is a vector index, which is neither global nor local */
+    const struct pl_text_index *text; /* NULL unless it is one of a table's `text_indexes` */
     enum pl_index_state state;
     struct pl_key_schema keys;
     enum pl_projection_kind projection;
@@ -100,10 +111,10 @@ struct pl_index {
 
 static inline bool pl_index_is_local(const struct pl_index *index)
 {
-    return !index->global && index->vector == NULL;
+    return !index->global && index->vector == NULL && index->text == NULL;
 }
 
-/** The key attribute of that name, or the filter attribute of a vector index. NULL when there is none. */
+/** The key attribute of that name, or the filter attribute of a vector or text index. NULL when there is none. */
 const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name);
 
 /**
@@ -220,6 +231,8 @@ struct pl_table {
 
     struct pl_index *indexes; /* sorted by name */
     uint32_t index_count;
+    struct pl_index *text_indexes; /* the same. They are apart, because no write has to maintain them */
+    uint32_t text_index_count;
     struct pl_trigger *triggers;
     uint32_t trigger_count;
     struct pl_bytes *dropped_triggers; /* only in a module's definition: the names that it gives as "drop" */
@@ -248,13 +261,23 @@ struct pl_table {
     struct pl_migration *migrations; /* in the order in which they run; the unfinished ones are last */
     uint32_t migration_count;
     /* What this process has seen of the unfinished ones (engine/execute/migrate.h). Copies lack this. */
-    atomic_uint rekeyed_indexes; /* a bit for each index in which they have changed an item's keys */
+    _Atomic uint64_t
+        rekeyed_indexes; /* by pl_table_index_at(): those in which they have changed an item's keys */
     atomic_bool is_sampled, has_logged_stop;
     _Atomic uint64_t mistyped_names; /* attributes that were warned of (engine/execute/item_mistakes.h) */
 
     _Atomic uint64_t digest;     /* cached by pl_wire_tables_digest(); 0: not computed yet */
     _Atomic uint32_t properties; /* cached by pl_table_properties(); 0: not computed yet */
 };
+
+/** All indexes by their position, the text indexes last. NULL after the last one. */
+static inline const struct pl_index *pl_table_index_at(const struct pl_table *table, uint32_t position)
+{
+    if (position < table->index_count)
+        return &table->indexes[position];
+    position -= table->index_count;
+    return position < table->text_index_count ? &table->text_indexes[position] : NULL;
+}
 
 /** If so, only a reload can change the table. */
 static inline bool pl_table_is_defined_by_module(const struct pl_table *table)
@@ -327,6 +350,9 @@ enum {
  *
  * A vector index is { "vector": "Embedding", "dimensions": 768, "distance": "cosine", "partition_key": "Tenant:S",
  * "filters": ["Year:N"], "project": ... }. Only the first two are required.
+ *
+ * A text index is { "text": { "Title": 3, "Body": 1 } | ["Title", "Body"], "language": "english", "partition_key": "Tenant:S",
+ * "filters": ["Year:N"] }. Only the first is required.
  *
  * Computed keys need no special form: an index still names its key attributes and their types. When its
  * `project` is a function, a key attribute that the function returns takes the place of the item's attribute
@@ -419,8 +445,12 @@ int pl_table_share(struct pl_table *table, const struct pl_table *before);
  */
 void pl_table_provision(const struct pl_table *table, bool all_enforced, uint64_t now_ns);
 
-/** NULL when there is none. */
+/** NULL when there is none. Only the second also finds text indexes. */
 const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_bytes name);
+const struct pl_index *pl_table_any_index(const struct pl_table *table, struct pl_bytes name);
+
+/** A hash of a text index's name and definition, which is the same on all nodes. */
+uint64_t pl_text_index_digest(const struct pl_index *index);
 
 /** For an index with `from`: does its function get this attribute? It also gets the keys of the table and of the index. */
 bool pl_index_has_input(const struct pl_table *table, const struct pl_index *index, struct pl_bytes name);

@@ -2,6 +2,9 @@
 #include "model/json/json.h"
 #include "model/json/tree.h"
 #include "model/table.h"
+#include "model/text/stem.h"
+
+#include <stdio.h>
 
 static void add_function(cJSON *to, struct pl_bytes name)
 {
@@ -69,21 +72,42 @@ static void add_projection(cJSON *to, const struct pl_index *index)
     }
 }
 
+static void add_filters(cJSON *to, const struct pl_key_attribute *filters, uint8_t count)
+{
+    cJSON *list = count > 0 ? pl_json_add_array(to, "filters") : NULL;
+
+    for (uint8_t i = 0; i < count; i++)
+        add_key_attribute(list, NULL, &filters[i]);
+}
+
+static void add_text_index(cJSON *to, const struct pl_index *index)
+{
+    const struct pl_text_fields *fields = &index->text->fields;
+    cJSON *weights = pl_json_add_object(to, "text");
+
+    for (uint8_t i = 0; i < fields->count; i++) {
+        char name[PL_KEY_ATTRIBUTE_NAME_MAX + 1];
+
+        snprintf(name, sizeof name, "%.*s", (int)fields->list[i].name.len, fields->list[i].name.data);
+        pl_json_add_number(weights, name, fields->list[i].weight);
+    }
+    if (fields->language != PL_LANGUAGE_NONE)
+        pl_json_add_text(to, "language", pl_language_name(fields->language));
+    add_key_attributes(to, "partition_key", index->keys.partition, index->keys.partition_count);
+    add_filters(to, index->text->filters, index->text->filter_count);
+}
+
 static void add_vector(cJSON *to, const struct pl_vector_index *vector)
 {
-    cJSON *filters;
-
     pl_json_add_bytes(to, "vector", vector->attribute);
     pl_json_add_number(to, "dimensions", vector->dimensions);
     pl_json_add_text(to, "distance", pl_distance_name(vector->distance));
-    filters = vector->filter_count > 0 ? pl_json_add_array(to, "filters") : NULL;
-    for (uint8_t i = 0; i < vector->filter_count; i++)
-        add_key_attribute(filters, NULL, &vector->filters[i]);
+    add_filters(to, vector->filters, vector->filter_count);
 }
 
 static void add_indexes(cJSON *to, const struct pl_table *table)
 {
-    cJSON *indexes = table->index_count > 0 ? pl_json_add_object(to, "indexes") : NULL;
+    cJSON *indexes = pl_table_index_at(table, 0) != NULL ? pl_json_add_object(to, "indexes") : NULL;
 
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
@@ -102,6 +126,9 @@ static void add_indexes(cJSON *to, const struct pl_table *table)
             pl_json_add_number(json, "version", index->version);
         add_throughput(json, index->throughput);
     }
+    for (uint32_t i = 0; i < table->text_index_count; i++)
+        add_text_index(pl_json_add_named_object(indexes, table->text_indexes[i].name),
+                       &table->text_indexes[i]);
 }
 
 static void add_conditions(cJSON *to, const struct pl_table *table)

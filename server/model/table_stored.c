@@ -3,6 +3,7 @@
 #include "base/fields.h"
 #include "model/enforcement.h"
 #include "model/json/tree.h"
+#include "model/text/stem.h"
 
 #include <stdlib.h>
 
@@ -42,6 +43,9 @@
  * With PL_FEATURE_DEFINITIONS_2, a unique index has the kind 3, and ends with has_duplicates u8. The names of an index with a
  * function are its inputs. The highest bit of a trigger's `parallel` means is_unordered.
  *
+ * Text indexes (PL_FEATURE_RELEASE_7) come after all other indexes, and have no builds. Each has the kind 4, and ends with:
+ * count u8 ▸ for each attribute: name ▸ weight u8; then language, which may be empty ▸ count u8 ▸ for each filter: type u8 ▸ name.
+ *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
 enum {
@@ -66,7 +70,7 @@ enum {
     LAMBDA = 128
 };
 enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
-enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX };
+enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX };
 #define UNORDERED (UINT32_C(1) << 31)
 #define OMITTED   (UINT32_C(1) << 30) /* it needs PL_FEATURE_RELEASE_7 */
 
@@ -89,7 +93,8 @@ pl_feature_set pl_table_features(const struct pl_table *table)
 {
     return (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
-           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
+           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0) |
+           (table->text_index_count > 0 ? PL_FEATURE_RELEASE_7 : 0);
 }
 
 static bool has_hashes(const struct pl_table *table)
@@ -171,11 +176,26 @@ static void put_vector(struct pl_buf *out, const struct pl_vector_index *vector)
     put_attributes(out, vector->filters, vector->filter_count);
 }
 
+static void put_text_index(struct pl_buf *out, const struct pl_text_index *text)
+{
+    uint8_t language = text->fields.language;
+
+    pl_buf_append_byte(out, text->fields.count);
+    for (uint8_t i = 0; i < text->fields.count; i++) {
+        put_text(out, text->fields.list[i].name);
+        pl_buf_append_byte(out, (uint8_t)text->fields.list[i].weight);
+    }
+    put_text(out, pl_str(language == PL_LANGUAGE_NONE ? "" : pl_language_name(language)));
+    pl_buf_append_byte(out, text->filter_count);
+    put_attributes(out, text->filters, text->filter_count);
+}
+
 static void put_index(struct pl_buf *out, const struct pl_index *index)
 {
     put_text(out, index->name);
     put_u32(out, index->id);
     pl_buf_append_byte(out, index->vector != NULL ? VECTOR_INDEX
+                            : index->text != NULL ? TEXT_INDEX
                             : index->global       ? GLOBAL_INDEX
                             : index->is_unique    ? UNIQUE_INDEX
                                                   : LOCAL_INDEX);
@@ -189,6 +209,8 @@ static void put_index(struct pl_buf *out, const struct pl_index *index)
     put_throughput(out, index->throughput);
     if (index->vector != NULL)
         put_vector(out, index->vector);
+    if (index->text != NULL)
+        put_text_index(out, index->text);
     if (index->is_unique)
         pl_buf_append_byte(out, index->has_duplicates);
 }
@@ -328,9 +350,9 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
     pl_buf_append_byte(out, table->deletion_protection);
     pl_buf_append_byte(out, table->has_before_write);
     put_text(out, table->module);
-    pl_buf_append_varint(out, table->index_count);
-    for (uint32_t i = 0; i < table->index_count; i++)
-        put_index(out, &table->indexes[i]);
+    pl_buf_append_varint(out, table->index_count + table->text_index_count);
+    for (uint32_t i = 0; i < table->index_count + table->text_index_count; i++)
+        put_index(out, pl_table_index_at(table, i));
     pl_buf_append_varint(out, table->trigger_count);
     for (uint32_t i = 0; i < table->trigger_count; i++)
         put_trigger(out, &table->triggers[i]);
@@ -495,11 +517,11 @@ static void take_attributes(struct decoder *d, struct pl_key_attribute *attribut
     }
 }
 
-static void take_keys(struct decoder *d, bool of_vectors, struct pl_key_schema *keys)
+static void take_keys(struct decoder *d, bool is_searched, struct pl_key_schema *keys)
 {
-    keys->partition_count = take_u8(d, of_vectors ? 1 : PL_KEY_COMPONENTS_MAX);
-    keys->sort_count = take_u8(d, of_vectors ? 0 : PL_KEY_COMPONENTS_MAX);
-    if (keys->partition_count == 0 && !of_vectors)
+    keys->partition_count = take_u8(d, is_searched ? 1 : PL_KEY_COMPONENTS_MAX);
+    keys->sort_count = take_u8(d, is_searched ? 0 : PL_KEY_COMPONENTS_MAX);
+    if (keys->partition_count == 0 && !is_searched)
         fail(d, PL_ECORRUPT);
     take_attributes(d, keys->partition, keys->partition_count);
     take_attributes(d, keys->sort, keys->sort_count);
@@ -531,17 +553,43 @@ static const struct pl_vector_index *take_vector(struct decoder *d)
     return vector;
 }
 
+static const struct pl_text_index *take_text_index(struct decoder *d)
+{
+    struct pl_text_index *text = take_room(d, 1, sizeof *text);
+    struct pl_bytes language;
+
+    if (text == NULL)
+        return NULL;
+    text->fields.count = take_u8(d, PL_TEXT_FIELDS_MAX);
+    for (struct pl_text_field *field = text->fields.list; field < text->fields.list + text->fields.count;
+         field++) {
+        field->name = take_name(d);
+        field->weight = take_u8(d, PL_TEXT_WEIGHT_MAX);
+        if (field->weight == 0 || field->name.len > PL_KEY_ATTRIBUTE_NAME_MAX)
+            fail(d, PL_ECORRUPT);
+        if (field > text->fields.list)
+            check_order(d, field[-1].name, field->name);
+    }
+    language = take_text(d);
+    text->fields.language = language.len == 0 ? PL_LANGUAGE_NONE : pl_language_find(language);
+    text->filter_count = take_u8(d, PL_VECTOR_FILTERS_MAX);
+    take_attributes(d, text->filters, text->filter_count);
+    if (text->fields.count == 0 || (language.len > 0 && text->fields.language == PL_LANGUAGE_NONE))
+        fail(d, PL_ECORRUPT);
+    return text;
+}
+
 static void take_index(struct decoder *d, struct pl_index *index)
 {
     uint8_t kind;
 
     index->name = take_name(d);
     index->id = take_u32(d);
-    kind = take_u8(d, UNIQUE_INDEX);
+    kind = take_u8(d, TEXT_INDEX);
     index->is_unique = kind == UNIQUE_INDEX;
     index->global = kind == GLOBAL_INDEX;
     index->state = take_u8(d, PL_INDEX_BACKFILLING);
-    take_keys(d, kind == VECTOR_INDEX, &index->keys);
+    take_keys(d, kind == VECTOR_INDEX || kind == TEXT_INDEX, &index->keys);
     index->projection = take_u8(d, kind == VECTOR_INDEX ? PL_PROJECT_NAMES : PL_PROJECT_FUNCTION);
     if (index->projection == PL_PROJECT_FUNCTION)
         index->inputs = take_texts(d, &index->input_count);
@@ -550,6 +598,8 @@ static void take_index(struct decoder *d, struct pl_index *index)
     index->throughput = take_throughput(d);
     if (kind == VECTOR_INDEX)
         index->vector = take_vector(d);
+    if (kind == TEXT_INDEX)
+        index->text = take_text_index(d);
     if (index->is_unique)
         index->has_duplicates = take_u8(d, 1);
 }
@@ -592,17 +642,26 @@ static void take_indexes(struct decoder *d, struct pl_table *table)
 {
     uint32_t count = take_count(d);
 
-    if (count > PL_INDEXES_MAX) {
+    if (count > PL_INDEXES_MAX + PL_TEXT_INDEXES_MAX) {
         fail(d, PL_ECORRUPT);
         return;
     }
     table->indexes = take_room(d, count, sizeof *table->indexes);
     for (uint32_t i = 0; d->rc == 0 && i < count; i++) {
-        take_index(d, &table->indexes[i]);
-        if (i > 0)
-            check_order(d, table->indexes[i - 1].name, table->indexes[i].name);
+        struct pl_index *index = &table->indexes[i];
+
+        take_index(d, index);
+        if (i > 0 && (index[-1].text == NULL) == (index->text == NULL))
+            check_order(d, index[-1].name, index->name);
+        if (index->text == NULL ? table->text_index_count > 0 : pl_table_index(table, index->name) != NULL)
+            fail(d, PL_ECORRUPT);
+        if (index->text == NULL)
+            table->index_count++;
+        else if (table->text_index_count++ == 0)
+            table->text_indexes = index;
     }
-    table->index_count = table->indexes != NULL ? count : 0;
+    if (table->index_count > PL_INDEXES_MAX || table->text_index_count > PL_TEXT_INDEXES_MAX)
+        fail(d, PL_ECORRUPT);
 }
 
 static void take_triggers(struct decoder *d, struct pl_table *table)

@@ -3,7 +3,7 @@
 
 #include "model/filter_check.h"
 #include "model/refusal.h"
-#include "model/vector/hits.h"
+#include "model/text/request.h"
 #include "model/wire_format.h"
 
 #define OP    PL_WIRE_OPERATION
@@ -260,6 +260,7 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
     { MEMBER(reply.is_verbatim), .max = 1 },         /* only with PL_FEATURE_LIBRARY_2 */
     { MEMBER(reply.token_home), .max = UINT16_MAX }, /* only with PL_FEATURE_RING_TRANSACTIONS */
+    { MEMBER(reply.text_page), .put = pl_text_page_put, .take = pl_text_page_take, .operations = OP(SEARCH) },
 };
 static const struct pl_wire_layout result_layout = { result_fields,
                                                      sizeof result_fields / sizeof result_fields[0] };
@@ -362,7 +363,7 @@ static void restore_plan(struct pl_wire_reader *r, const struct pl_tables *table
     }
     op->plan.table = pl_table_ref(table);
     if (result->has_index)
-        op->plan.index = pl_table_index(table, op->asked.walk.index_name);
+        op->plan.index = pl_table_any_index(table, op->asked.walk.index_name);
     adopt_index_names(r, op);
     parse_key_condition(r, op);
 }
@@ -408,6 +409,8 @@ static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables
         op->reply.count = op->reply.scanned = 0;
     }
     pl_wire_require(r, op->name != PL_OP_SEARCH || pl_hits_are_valid(op->reply.text), "a hit is malformed");
+    pl_wire_require(r, op->reply.rc != 0 || op->asked.text == NULL || op->reply.text_page != NULL,
+                    "a search has no statistics");
     pl_wire_require(r, op->reply.unprocessed <= op->child_count, "it leaves out more than was asked for");
     if (pl_wire_require(r, is_known(op->reply.rc), "it has an unknown error code") && tables != NULL &&
         !is_parent(op) && (PL_WIRE_REGIONS >> op->name & 1) == 0)

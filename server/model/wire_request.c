@@ -3,6 +3,7 @@
 
 #include "model/expr/update.h"
 #include "model/expr/wire.h"
+#include "model/text/request.h"
 #include "model/token_home.h"
 #include "model/transaction.h"
 
@@ -257,6 +258,9 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.region.partition), .max = UINT16_MAX, .operations = PL_WIRE_REGIONS },
     { MEMBER(asked.token_home), .put = put_token_home, .take = take_token_home,
       .operations = OP(TRANSACT_WRITE) | OP(CALL) | OP(LOCATE_TOKEN) },
+    /* Only with PL_FEATURE_RELEASE_7. */
+    { MEMBER(asked.text), .put = pl_text_request_put, .take = pl_text_request_take,
+      .operations = OP(SEARCH) },
 };
 static const struct pl_wire_layout layout = { fields, sizeof fields / sizeof fields[0] };
 

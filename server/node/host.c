@@ -247,6 +247,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .trust = &node->trust,
                                         .pending_gaps = &node->pending_gaps,
                                         .fence = &node->fence,
+                                        .text_keeper = &node->text_keeper,
                                         .founders = node->cluster.founders,
                                         .feature_check = node->cluster.feature_check,
                                         .copy_bytes_per_second = node->cluster.copy_bytes_per_second,

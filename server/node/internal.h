@@ -93,6 +93,7 @@ struct pl_node {
     atomic_uint pending_readers; /* of streams: they wait for this node to catch up, and have no timer */
     struct pl_hot_keys_set hot_keys;
     struct pl_search_pool search_pool;
+    struct pl_text_keeper text_keeper;
     _Atomic(struct pl_space_meter *) space_meter; /* NULL: it was not started */
     struct pl_procedure_counts procedure_counts;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */

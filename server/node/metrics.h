@@ -31,7 +31,9 @@ struct pl_host;
     X(archive_kept_bytes, GAUGE, SUM, SERVER, "Journal that the archive does not have yet.")                 \
     X(unflushed_bytes, GAUGE, SUM, ALWAYS, "Memory of writes that no checkpoint has saved yet.")             \
     X(memory_budget_bytes, GAUGE, NODE, ALWAYS, "Limit of that memory, for all replicas together.")          \
-    X(search_bytes, GAUGE, NODE, SERVER, "Client memory that running vector searches hold.")                 \
+    X(text_bytes, GAUGE, NODE, ALWAYS, "Memory of text indexes.")                                            \
+    X(text_budget_bytes, GAUGE, NODE, ALWAYS, "Limit of the memory of text indexes.")                        \
+    X(search_bytes, GAUGE, NODE, SERVER, "Client memory that running searches hold.")                        \
     X(cold_requests, COUNTER, SUM, ALWAYS, "Requests that waited for items outside the page cache.")         \
     X(queued, GAUGE, SUM, ALWAYS, "Writes that wait to be evaluated.")                                       \
     X(inflight_keys, GAUGE, SUM, ALWAYS, "Keys with a write that is not durable yet.")                       \

@@ -167,6 +167,17 @@ static uint64_t default_memory_bytes(const struct pl_node_options *options)
     return bytes < most ? bytes : most;
 }
 
+static void init_searches(struct pl_node *node)
+{
+    node->text_keeper = (struct pl_text_keeper){ .limit_bytes = node->options.settings.text_memory_bytes,
+                                                 .clock = node->options.clock,
+                                                 .logger = node->options.logger,
+                                                 .wake = node->options.threads ? pl_search_pool_wake : NULL,
+                                                 .state = &node->search_pool };
+    pl_text_keeper_init(&node->text_keeper);
+    pl_search_pool_init(&node->search_pool, &node->text_keeper);
+}
+
 int pl_node_open(const struct pl_node_options *options, struct pl_node **out, struct pl_reason *why)
 {
     struct pl_node *node = calloc(1, sizeof *node);
@@ -183,6 +194,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
         node->options.settings.trigger_threads = pl_workers_default_count(pl_machine_core_count());
     if (options->settings.vector_memory_bytes == 0)
         node->options.settings.vector_memory_bytes = pl_machine_memory_bytes() / 8;
+    if (options->settings.text_memory_bytes == 0)
+        node->options.settings.text_memory_bytes = pl_machine_memory_bytes() / 4;
     if (options->cluster != NULL)
         node->cluster = *options->cluster;
     pl_node_init_clock(node);
@@ -190,7 +203,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     node->opened_ns = pl_clock_monotonic_ns(&options->clock);
     pthread_mutex_init(&node->lock, NULL);
     pl_hot_keys_set_init(&node->hot_keys);
-    pl_search_pool_init(&node->search_pool);
+    init_searches(node);
     pl_node_limit_fetches(node, SIZE_MAX);
     pl_limiters_init(&node->limiters);
     pl_fence_init(&node->fence);
@@ -230,6 +243,11 @@ void pl_node_limit_fetches(struct pl_node *node, size_t bytes)
     atomic_store(&node->procedure_counts.fetched_bytes_max, bytes);
 }
 
+pl_feature_set pl_node_features(const struct pl_node *node)
+{
+    return pl_datadir_features(node->dir);
+}
+
 void pl_node_limit_searches(struct pl_node *node, size_t bytes)
 {
     pl_search_pool_limit(&node->search_pool, bytes);
@@ -250,6 +268,7 @@ void pl_node_close(struct pl_node *node)
     pl_placement_stop(node->placement);
     pl_host_close(node->host);
     pl_search_pool_deinit(&node->search_pool);
+    pl_text_keeper_deinit(&node->text_keeper);
     if (node->dir != NULL) {
         pl_node_write_clock_file(node);
         pl_node_tick_fence(node);

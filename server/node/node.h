@@ -301,9 +301,12 @@ int pl_node_neighbours(struct pl_node *node, struct pl_buf *out, struct pl_reaso
 void pl_node_end_triggers(struct pl_node *node);
 /** Set the memory for the reads that all calls have fetched ahead. At first there is no limit. */
 void pl_node_limit_fetches(struct pl_node *node, size_t bytes);
-/** Set the memory that running vector searches may hold together. */
+/** The features that the data directory has recorded. Any thread. */
+pl_feature_set pl_node_features(const struct pl_node *node);
+
+/** Set the memory that running searches may hold together. */
 void pl_node_limit_searches(struct pl_node *node, size_t bytes);
-/** Before the node is closed: vector searches that would have to wait for their turn fail with PL_ECLOSED from now on. */
+/** Before the node is closed: searches that would have to wait for their turn fail with PL_ECLOSED from now on. */
 void pl_node_refuse_waiting_searches(struct pl_node *node);
 
 /**

@@ -39,7 +39,7 @@ static void add_change(struct report *r, const char *action, const char *kind, c
 static void compare_indexes(struct report *r, const struct pl_table *before, const struct pl_table *after)
 {
     for (uint32_t i = 0; i < after->index_count; i++) {
-        const struct pl_index *index = &after->indexes[i], *old = pl_table_index(before, index->name);
+        const struct pl_index *index = &after->indexes[i], *old = pl_table_any_index(before, index->name);
 
         if (pl_shard_keeps_old_entries(r->shard, r->new_script, after, index))
             add_change(r, "keep", "index", after, index->name);
@@ -50,9 +50,18 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
         if (index->is_unique && !pl_index_has_all_counts(index))
             pl_json_put_bool(&r->json, "unique_pauses", true);
     }
-    for (uint32_t i = 0; i < before->index_count; i++)
-        if (pl_table_index(after, before->indexes[i].name) == NULL)
-            add_change(r, "discard", "index", after, before->indexes[i].name);
+    for (uint32_t i = 0; i < after->text_index_count; i++) {
+        const struct pl_index *index = &after->text_indexes[i],
+                              *old = pl_table_any_index(before, index->name);
+
+        if (old != NULL && old->text != NULL && pl_text_index_digest(old) == pl_text_index_digest(index))
+            continue;
+        add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
+        pl_json_put_bool(&r->json, "readable", true);
+    }
+    for (uint32_t i = 0; pl_table_index_at(before, i) != NULL; i++)
+        if (pl_table_any_index(after, pl_table_index_at(before, i)->name) == NULL)
+            add_change(r, "discard", "index", after, pl_table_index_at(before, i)->name);
 }
 
 /* For the expiries and the stream, whose id is 0 when the table has none. */

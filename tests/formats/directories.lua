@@ -1252,6 +1252,31 @@ return {
     end,
   },
   {
+    name = "text_indexes", format = 4, scripts = "index_lists", -- in the store, and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Docs {"partition_key":"Id:S","indexes":{"ByYear":{"partition_key":"Year:N"},
+          "All":{"text":{"Title":3,"Body":1},"language":"english","filters":["Year:N"]}}}
+        PUT Docs {"Id":"a","Title":"Printers","Tenant":"t","Year":2024}
+        CHECK
+        ALTER Docs {"indexes":{"Own":{"text":["Body"],"partition_key":"Tenant:S"}}}
+        PUT Docs {"Id":"b","Body":"My printer jams","Tenant":"t","Year":2025}
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, [[
+        DESCRIBE Docs
+        SEARCH Docs/All "printing printer"
+        SEARCH Docs/All "printer" WHERE Year > 2024
+        SEARCH Docs/Own "jam" WHERE Tenant = "t"
+        check
+      ]])
+    end,
+  },
+  {
     name = "attached", format = 4, scripts = "attached", -- with a lambda trigger, in the store and in the journal
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

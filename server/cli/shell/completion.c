@@ -176,11 +176,13 @@ static void offer_operands(const struct search *s)
     case PL_TAKES_KEY_CONDITION:
     case PL_TAKES_FILTER:
     case PL_TAKES_PROJECTION:
+    case PL_TAKES_SNIPPETS:
         offer_names(s, PL_LOOKUP_ATTRIBUTES, s->syntax.source, is_path);
         break;
     case PL_TAKES_ELSE:
     case PL_TAKES_RETURNS:
     case PL_TAKES_CAPACITY:
+    case PL_TAKES_MATCH:
         offer_words(s->out, pl_syntax_words(&s->syntax));
         break;
     case PL_TAKES_START_KEY:

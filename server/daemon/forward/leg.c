@@ -259,6 +259,28 @@ static int name_run(struct pl_leg *leg, struct pl_span span, struct pl_route rou
     return pl_buf_status(epochs);
 }
 
+/* The same for all wanted partitions of the group. Those between them get the epoch 0. */
+static int name_marked(struct pl_leg *leg, struct pl_span span, struct pl_route route)
+{
+    struct pl_buf *epochs = &leg->loop->key_parts[0];
+
+    pl_buf_clear(epochs);
+    leg->next = 0;
+    for (uint32_t i = span.first; i <= span.last; i++) {
+        struct pl_route own = i == span.first ? route : route_of(leg, i);
+        bool is_named = i == span.first || (leg->marks[i] != PL_LEG_UNWANTED && own.group == route.group &&
+                                            !own.is_moving && !route.is_moving);
+
+        if (leg->marks[i] != PL_LEG_UNWANTED)
+            leg->marks[i] = is_named ? PL_LEG_NAMED : PL_LEG_WANTED;
+        if (leg->marks[i] == PL_LEG_WANTED && leg->next == 0)
+            leg->next = i;
+        pl_fields_put(epochs, !is_named ? 0 : own.epoch > 0 ? own.epoch : 1, PL_RUN_EPOCH_BYTES);
+    }
+    leg->op->asked.run = (struct pl_asked_run){ .first = span.first, .epochs = pl_buf_view(epochs) };
+    return pl_buf_status(epochs);
+}
+
 /* The group is about to get this partition. Open the link to its leader now, so that no request waits for that. */
 static void expect_requests(struct pl_loop *loop, uint16_t group)
 {
@@ -342,7 +364,7 @@ static int aim(struct pl_leg *leg)
         expect_requests(leg->loop, route.other);
     if (leg->partitions == NULL && (pl_operation_kind(leg->op->name) == PL_OPERATION_READ ||
                                     pl_wire_needs_run(leg->op) || leg->op->name == PL_OP_CALL))
-        rc = name_run(leg, span, route);
+        rc = leg->marks != NULL ? name_marked(leg, span, route) : name_run(leg, span, route);
     leg->group = must_ask_meta_group(leg) ? PL_META_GROUP : route.group;
     return rc;
 }

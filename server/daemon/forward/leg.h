@@ -6,6 +6,9 @@
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"
 
+/** A text search asks a group for all its partitions at once. Each try changes some of the wanted ones to named. */
+enum pl_leg_mark { PL_LEG_UNWANTED, PL_LEG_WANTED, PL_LEG_NAMED };
+
 /**
  * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a
  * partition is moving or their tables differ from this node's. Only scatter.c, ring_search.c and ring_walk.c use this.
@@ -17,7 +20,8 @@ struct pl_leg {
     const struct pl_link *client; /* as in struct pl_forward */
     bool needs_plan;              /* the reply also sets `plan.table` and `plan.index` */
     uint32_t first;               /* SCAN, SEARCH, DESCRIBE: no earlier partition is read */
-    uint32_t end; /* SEARCH: neither this partition nor a later one is read; 0: no such limit */
+    uint32_t end;   /* SEARCH: neither this partition nor a later one is read; 0: no such limit */
+    uint8_t *marks; /* a text search's, instead of `end`: an enum pl_leg_mark for each partition */
     /** `op` has its rows and its reply. PL_ENOTLEADER: its group has no leader. Never called within pl_leg_send(). */
     void (*done)(struct pl_leg *leg);
     void *owner;

@@ -3,6 +3,7 @@
 
 #include "base/prefetch.h"
 #include "daemon/forward/forward.h"
+#include "daemon/forward/remote_operation.h"
 #include "daemon/line/connection.h"
 #include "daemon/line/handlers.h"
 #include "daemon/line/waiting_call.h"
@@ -409,6 +410,9 @@ static bool run(struct pl_request *request)
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
         return true;
     if (pl_operation_is_eval(&request->op) && (request->op.reply.rc = admit_eval(request)) != 0)
+        return true;
+    if (request->op.asked.text != NULL && request->loop->role != NULL &&
+        (request->op.reply.rc = pl_remote_operation_check_search(request->loop, &request->op)) != 0)
         return true;
     if (request->op.name == PL_OP_SEARCH && request->loop->role != NULL &&
         write_as_call(request, "CALL /SEARCH") != 0)

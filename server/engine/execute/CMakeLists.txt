@@ -32,6 +32,7 @@ add_library(pl_engine_execute STATIC
   remote_reads.c
   retry.c
   search_hit.c
+  search_partitions.c
   shared_lock.c
   transact.c
   trial.c

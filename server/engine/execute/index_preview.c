@@ -101,5 +101,11 @@ int pl_index_preview_run(struct pl_writer *writer, const struct pl_tables *table
     for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
         if (table->indexes[i].id == preview->index_id)
             return preview_index(writer, table, i, preview);
+    for (uint32_t i = 0; table != NULL && i < table->text_index_count; i++) {
+        if (pl_bytes_equal(table->text_indexes[i].name, preview->text_index)) {
+            preview->is_rekeyed = pl_migrate_changes_keys(writer, table, table->index_count + i);
+            return 0;
+        }
+    }
     return PL_EOVERLOAD;
 }

@@ -8,6 +8,7 @@
 /** Asks the shard for the entries that items would have in an index. Only the shard may call a `project` function. */
 struct pl_index_preview {
     uint32_t table_id, index_id;
+    struct pl_bytes text_index;  /* the name of one, instead of `index_id`. Then only `is_rekeyed` is set */
     const struct pl_item *items; /* they need not be stored, and may belong to other groups */
     uint32_t item_count;
     /** Called on the shard's thread for each entry, which is good during the call. A failure ends the preview. */

@@ -17,6 +17,7 @@
 #include "model/json/json.h"
 #include "model/matched_words.h"
 #include "model/record.h"
+#include "model/text/entry.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
@@ -155,6 +156,8 @@ static bool has_changed_keys(const struct run *run, const struct pl_index *index
 
     if (index->projection == PL_PROJECT_FUNCTION)
         return is_own(run) && pl_computed_index_changes_keys(&work, index, run->old);
+    if (index->text != NULL)
+        return !pl_text_entry_is_same(index, run->old, run->put.reply.item);
     if (index->vector != NULL)
         return !pl_vector_entry_is_same(index, run->old, run->put.reply.item);
     return differ_in(keys->partition, keys->partition_count, run->old, run->put.reply.item) ||
@@ -164,9 +167,9 @@ static bool has_changed_keys(const struct run *run, const struct pl_index *index
 static void note_changed_keys(const struct run *run, uint32_t position)
 {
     struct pl_table *table = (struct pl_table *)run->table; /* only its atomic members change */
-    const struct pl_index *index = &table->indexes[position];
+    const struct pl_index *index = pl_table_index_at(table, position);
 
-    if ((atomic_fetch_or(&table->rekeyed_indexes, 1u << position) >> position & 1) == 0 &&
+    if ((atomic_fetch_or(&table->rekeyed_indexes, UINT64_C(1) << position) >> position & 1) == 0 &&
         index->state == PL_INDEX_ACTIVE)
         pl_log(run->writer->evaluator->logger, PL_LOG_WARN, "a migration changes the keys of an index",
                "index %.*s/%.*s, migration %.*s: from the start of the migration to its end, reads of the "
@@ -176,8 +179,8 @@ static void note_changed_keys(const struct run *run, uint32_t position)
 
 static void note_change(const struct run *run)
 {
-    for (uint32_t i = 0; i < run->table->index_count; i++)
-        if (has_changed_keys(run, &run->table->indexes[i]))
+    for (uint32_t i = 0; pl_table_index_at(run->table, i) != NULL; i++)
+        if (has_changed_keys(run, pl_table_index_at(run->table, i)))
             note_changed_keys(run, i);
     if (run->trial != NULL && run->trial->changed++ == 0) {
         pl_json_write_item(&run->trial->before, PL_JSON_PLAIN, run->old);

@@ -80,7 +80,7 @@ struct pl_migration_trial {
     int (*visit)(struct pl_migration_trial *trial, struct pl_item old, struct pl_item new, bool is_own);
 
     uint32_t tried, changed;     /* of the pending items */
-    uint32_t rekeyed_indexes;    /* as in a table */
+    uint64_t rekeyed_indexes;    /* as in a table */
     bool is_exhausted;           /* the sample had room for more items */
     struct pl_buf before, after; /* JSON of the first item that changes */
     struct pl_reason error;      /* of the first item that fails, which ends the trial; empty: none has */

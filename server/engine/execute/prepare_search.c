@@ -2,6 +2,7 @@
 #include "engine/execute/prepare_internal.h"
 
 #include "model/matched_words.h"
+#include "model/text/request.h"
 #include "model/vector/condition.h"
 #include "model/vector/floats.h"
 #include "model/vector/hits.h"
@@ -26,13 +27,16 @@ int pl_prepare_search_request(struct pl_operation *op)
     int rc;
 
     if (op->asked.walk.index_name.len == 0)
-        return pl_prepare_refuse(op, "a search needs a vector index: name it as table/index");
-    if (op->asked.walk.limit > (op->asked.walk.page_bytes > 0 ? (uint32_t)PL_HITS_INTERNAL_MAX : PL_HITS_MAX))
+        return pl_operation_refuse(op, PL_EINVALID, "a search needs a %s index: name it as table/index",
+                                   op->asked.text != NULL ? "text" : "vector");
+    if (op->asked.walk.limit > (op->asked.walk.page_bytes > 0 && op->asked.text == NULL
+                                    ? (uint32_t)PL_HITS_INTERNAL_MAX
+                                    : PL_HITS_MAX))
         return pl_operation_refuse(
             op, PL_EINVALID,
             "Provided %s value '%u' is out of valid range. The value must be between 1 and %d inclusive",
             pl_prepare_names_causes(op) ? "limit" : "TopK", op->asked.walk.limit, PL_HITS_MAX);
-    if (!is_list_of_floats(op->asked.vector))
+    if (op->asked.text == NULL && !is_list_of_floats(op->asked.vector))
         return pl_prepare_refuse(op, "Search vector contains invalid values. All values in the search vector "
                                      "must be a 32-bit floating-point number attribute");
     rc = pl_operation_parse(op);
@@ -44,12 +48,15 @@ int pl_prepare_search_request(struct pl_operation *op)
 static int find_index(struct pl_operation *op)
 {
     struct pl_bytes name = pl_bytes_shortened(op->asked.walk.index_name, PL_TABLE_NAME_MAX);
-    const struct pl_index *index = op->plan.index = pl_table_index(op->plan.table, op->asked.walk.index_name);
+    const struct pl_index *index = op->plan.index =
+        pl_table_any_index(op->plan.table, op->asked.walk.index_name);
+    const char *cause = op->asked.text != NULL ? " (it is not a text index)" : " (it is not a vector index)";
 
-    if (index == NULL || index->vector == NULL)
-        return pl_operation_refuse(
-            op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s%s", NAME(name),
-            index != NULL && pl_prepare_names_causes(op) ? " (it is not a vector index)" : "");
+    if (index == NULL || (op->asked.text != NULL ? index->text == NULL : index->vector == NULL))
+        return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s%s", NAME(name),
+                                   index != NULL && pl_prepare_names_causes(op) ? cause : "");
+    if (index->text != NULL)
+        return 0;
     if (index->state == PL_INDEX_BACKFILLING)
         return pl_operation_refuse(op, PL_EINVALID, PL_WORDS_BACKFILLING_VECTORS "%.*s", NAME(name));
     if (pl_value_count(*op->asked.vector) != index->vector->dimensions)
@@ -102,7 +109,7 @@ static int check_projection(struct pl_operation *op)
 {
     struct pl_path_list paths = pl_projection_paths(op->plan.projection);
 
-    for (uint32_t i = 0; i < paths.count; i++) {
+    for (uint32_t i = 0; i < paths.count && op->asked.text == NULL; i++) {
         struct pl_bytes name = paths.paths[i]->steps[0].name;
 
         if (!pl_prepare_search_returns(op, name) && !pl_bytes_equal(name, op->plan.index->vector->attribute))
@@ -119,6 +126,8 @@ int pl_prepare_search(struct pl_operation *op)
 
     if (rc == 0)
         rc = take_tenant(op);
+    if (rc == 0 && op->asked.text != NULL)
+        rc = pl_text_request_prepare(op);
     return rc != 0 || op->plan.projection == NULL ? rc : check_projection(op);
 }
 

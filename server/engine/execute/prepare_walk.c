@@ -24,7 +24,8 @@ bool pl_prepare_call_met_backfill(const struct pl_operation *call, int rc)
 bool pl_prepare_met_other_tables(const struct pl_operation *op, int rc, const struct pl_tables *tables)
 {
     const struct pl_table *table = pl_tables_find(tables, op->asked.table_name);
-    const struct pl_index *index = table == NULL ? NULL : pl_table_index(table, op->asked.walk.index_name);
+    const struct pl_index *index =
+        table == NULL ? NULL : pl_table_any_index(table, op->asked.walk.index_name);
 
     for (uint32_t i = 0; i < op->child_count; i++)
         if (!pl_prepare_met_other_tables(&op->children[i], rc, tables))
@@ -41,6 +42,9 @@ static int find_index(struct pl_operation *op)
     if (op->asked.walk.index_name.len == 0)
         return 0;
     op->plan.index = pl_table_index(op->plan.table, op->asked.walk.index_name);
+    if (op->plan.index == NULL && pl_table_any_index(op->plan.table, op->asked.walk.index_name) != NULL)
+        return pl_operation_refuse(op, PL_EINVALID, "%.*s is a text index, which only a search can read",
+                                   NAME(op->asked.walk.index_name));
     if (op->plan.index == NULL)
         return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s", NAME(op->asked.walk.index_name));
     if (op->plan.index->vector != NULL)

@@ -54,4 +54,4 @@ add_library(pl_engine_shard STATIC
   upgrade.c
   watches.c)
 target_link_libraries(pl_engine_shard PUBLIC pl_engine_verify pl_engine_maintenance pl_engine_move
-  pl_engine_two_phase pl_engine_archive pl_engine_vector pl_engine_upgrade)
+  pl_engine_two_phase pl_engine_archive pl_engine_text pl_engine_vector pl_engine_upgrade)

@@ -100,6 +100,18 @@ static void invalidate_vector_blocks(struct pl_shard *shard, const struct pl_bat
         pl_vector_blocks_invalidate(shard->vector_blocks, watched, batch->changes[i].bytes);
 }
 
+/* A text search must see every write that a get has seen, so the keys are noted first. */
+static void publish_batch(struct pl_shard *shard, const struct pl_batch *batch)
+{
+    bool has_text_index = pl_text_copies_are_needed(shard->text_copies);
+
+    for (size_t i = 0; i < batch->change_count && has_text_index; i++)
+        pl_text_copies_note(shard->text_copies, batch->changes[i].bytes);
+    pl_state_publish(shard->state);
+    if (has_text_index)
+        pl_text_copies_end_batch(shard->text_copies);
+}
+
 /* Readers see a batch whole, so they never see a part of a transaction, or an item without its index entries. */
 static int set_changes(struct pl_shard *shard, const struct pl_batch *batch)
 {
@@ -117,7 +129,7 @@ static int set_changes(struct pl_shard *shard, const struct pl_batch *batch)
         rc = apply_pending(shard, &pending);
     if (rc != 0)
         return rc;
-    pl_state_publish(shard->state);
+    publish_batch(shard, batch);
     shard->applier->half_applied = false;
     invalidate_vector_blocks(shard, batch);
     return 0;

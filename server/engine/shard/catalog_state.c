@@ -55,6 +55,7 @@ static void provision(struct pl_shard *shard)
 
 void pl_shard_publish_tables(struct pl_shard *shard, struct pl_tables *tables)
 {
+    pl_text_copies_follow(shard->text_copies, tables);
     pl_tables_unref(shard->catalog_state->published);
     shard->catalog_state->published = pl_tables_ref(tables);
 }

@@ -15,6 +15,7 @@
 #include "engine/shard/history_gaps.h"
 #include "engine/shard/memory.h"
 #include "engine/shard/stamps.h"
+#include "engine/text/copies.h"
 #include "engine/vector/blocks.h"
 
 /**
@@ -54,6 +55,7 @@ struct pl_shard {
     struct pl_left_out *left_out;
     struct pl_invalidations *invalidations;
     struct pl_vector_blocks *vector_blocks;
+    struct pl_text_copies *text_copies;
     struct pl_memory_limits memory_limits; /* set by memory.c */
     struct pl_store_room room;             /* from which they were computed */
     bool has_suggested_runs;               /* run_gate.h */

@@ -197,6 +197,10 @@ static int check_takeover(struct pl_shard *shard, const struct pl_table_script *
         if (!keeps_index(table, &old->indexes[i]))
             pl_buf_append_format(&lost, ", index %.*s", (int)old->indexes[i].name.len,
                                  old->indexes[i].name.data);
+    for (const struct pl_index *index = old->text_indexes;
+         index != NULL && index < old->text_indexes + old->text_index_count; index++)
+        if (pl_table_any_index(table, index->name) == NULL)
+            pl_buf_append_format(&lost, ", index %.*s", (int)index->name.len, index->name.data);
     rc = pl_buf_status(&lost);
     if (rc == 0 && lost.len > 0) {
         pl_reason_set(

@@ -159,6 +159,15 @@ static int open_memory(struct pl_shard *shard)
     return rc != 0 ? rc : new_parts(shard);
 }
 
+static int open_text_copies(struct pl_shard *shard)
+{
+    struct pl_text_source source = { shard->options.text_keeper, shard->state, shard->partition_count,
+                                     (uint16_t)shard->options.number };
+
+    shard->text_copies = pl_text_copies_new(&source);
+    return shard->text_copies == NULL ? PL_ENOMEM : 0;
+}
+
 static int open_evaluator(struct pl_shard *shard)
 {
     shard->evaluator.partition_count = shard->partition_count;
@@ -205,6 +214,8 @@ static int open_parts(struct pl_shard *shard, struct pl_reason *why)
         rc = pl_shard_recover(shard, why);
     if (rc == 0)
         rc = open_evaluator(shard);
+    if (rc == 0)
+        rc = open_text_copies(shard);
     if (rc == 0)
         rc = pl_shard_load_catalog(shard, why);
     if (rc == 0 && !shard->member)
@@ -275,6 +286,11 @@ struct pl_counters *pl_shard_counters(struct pl_shard *shard)
 struct pl_left_out *pl_shard_left_out(struct pl_shard *shard)
 {
     return shard->left_out;
+}
+
+struct pl_text_copies *pl_shard_text_copies(struct pl_shard *shard)
+{
+    return shard->text_copies;
 }
 
 struct pl_vector_blocks *pl_shard_vector_blocks(struct pl_shard *shard)
@@ -373,6 +389,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     if (clean && pl_shard_is_idle(shard))
         rc = close_cleanly(shard, why);
     pl_snapshot_close(shard->evaluator.view.snapshot);
+    pl_text_copies_free(shard->text_copies);
     pl_state_free(shard->state);
     pl_evaluator_deinit(&shard->evaluator);
     pl_transact_deinit(&shard->transact);

@@ -46,6 +46,7 @@ struct pl_pending_gaps;
 struct pl_fence;
 struct pl_shard;
 struct pl_shard_stats;
+struct pl_text_keeper;
 struct pl_trusted_clock;
 
 /**
@@ -87,6 +88,7 @@ struct pl_shard_options {
     struct pl_trusted_clock *trust;       /* of which `clock` is the view; NULL: that is always believed */
     struct pl_pending_gaps *pending_gaps; /* of the node; NULL: it keeps none */
     struct pl_fence *fence;               /* of the node; may be NULL */
+    struct pl_text_keeper *text_keeper;   /* of the node; NULL: it has no text searches */
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
     struct pl_limiters *limiters; /* the node's, which outlive the shard; NULL: it has its own allowances */
@@ -129,6 +131,7 @@ struct pl_counters *pl_shard_counters(struct pl_shard *shard);
 const struct pl_sequences *pl_shard_sequences(struct pl_shard *shard);
 struct pl_left_out *pl_shard_left_out(struct pl_shard *shard);
 struct pl_vector_blocks *pl_shard_vector_blocks(struct pl_shard *shard);  /* engine/vector/blocks.h */
+struct pl_text_copies *pl_shard_text_copies(struct pl_shard *shard);      /* engine/text/copies.h */
 struct pl_invalidations *pl_shard_invalidations(struct pl_shard *shard);  /* engine/execute/invalidations.h */
 const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard); /* NULL on a single server */
 

@@ -273,6 +273,7 @@ void pl_shard_tick(struct pl_shard *shard)
     pl_maintenance_tick(shard->maintenance, now_ns);
     pl_invalidations_tick(shard->invalidations, now_ns);
     pl_vector_blocks_tick(shard->vector_blocks, now_ns);
+    pl_text_copies_tick(shard->text_copies);
 }
 
 bool pl_shard_is_idle(const struct pl_shard *shard)

@@ -4,8 +4,7 @@
 #include "engine/execute/index_vector.h"
 #include "engine/execute/read.h"
 #include "engine/execute/search_hit.h"
-#include "engine/records/ownership.h"
-#include "model/record.h"
+#include "engine/execute/search_partitions.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -18,14 +17,13 @@ enum {
 struct candidate {
     double high; /* the upper bound of its merit */
     char *key;   /* the item's pk ▸ tail, owned */
-    size_t pk_len, len;
+    size_t len;
 };
 
 struct pl_search {
     struct pl_search_source source;
     struct pl_operation *op;
     struct pl_span span;
-    uint32_t wanted;
     struct pl_probe probe;
     struct pl_vector_reader reader;
 
@@ -39,12 +37,8 @@ struct pl_search {
     double lows[PL_HITS_INTERNAL_MAX]; /* the best lower bounds of the first pass, the highest first */
     struct pl_buf candidates; /* of struct candidate. While they are scored, the most promising is last */
     bool is_scoring;
-    struct pl_hit
-        hits[PL_HITS_INTERNAL_MAX]; /* sorted. Each owns one allocation, which begins with its key */
-    uint32_t hit_count;
-
-    struct pl_arena arena; /* these two are scratch memory */
-    struct pl_buf bytes;
+    struct pl_best_hits best;
+    struct pl_buf bytes; /* scratch memory */
 };
 
 /* ---- hits ------------------------------------------------------------------------------------------- */
@@ -52,51 +46,15 @@ struct pl_search {
 /* An item with less than this cannot become a hit. */
 static double merit_of_last_hit(const struct pl_search *search)
 {
-    if (search->hit_count < search->wanted)
+    if (search->best.count < search->best.wanted)
         return -INFINITY;
-    return pl_probe_merit(&search->probe, search->hits[search->wanted - 1].score);
-}
-
-/* Replace the hit's views by a copy of its key and its projected item. */
-static int own_hit(struct pl_search *search, struct pl_hit *hit)
-{
-    int rc = pl_search_hit_project(search->op, hit, &search->arena, &search->bytes);
-    char *copy = rc != 0 ? NULL : malloc(hit->key.len + hit->item.bytes.len);
-
-    if (copy == NULL)
-        return rc != 0 ? rc : PL_ENOMEM;
-    memcpy(copy, hit->key.data, hit->key.len);
-    if (hit->item.bytes.len > 0)
-        memcpy(copy + hit->key.len, hit->item.bytes.data, hit->item.bytes.len);
-    hit->key.data = copy;
-    hit->item.bytes.data = copy + hit->key.len;
-    return 0;
-}
-
-static int offer_hit(struct pl_search *search, struct pl_hit hit)
-{
-    uint32_t position = search->hit_count;
-    int rc;
-
-    while (position > 0 && pl_hit_compare(&hit, &search->hits[position - 1]) < 0)
-        position--;
-    if (position == search->wanted)
-        return 0;
-    rc = own_hit(search, &hit);
-    if (rc != 0)
-        return rc;
-    if (search->hit_count == search->wanted)
-        free((char *)search->hits[--search->hit_count].key.data);
-    memmove(search->hits + position + 1, search->hits + position,
-            (search->hit_count++ - position) * sizeof hit);
-    search->hits[position] = hit;
-    return 0;
+    return pl_probe_merit(&search->probe, search->best.all[search->best.wanted - 1].score);
 }
 
 static bool is_hit(const struct pl_search *search, struct pl_bytes key)
 {
-    for (uint32_t i = 0; i < search->hit_count; i++)
-        if (pl_bytes_equal(search->hits[i].key, key))
+    for (uint32_t i = 0; i < search->best.count; i++)
+        if (pl_bytes_equal(search->best.all[i].key, key))
             return true;
     return false;
 }
@@ -121,9 +79,10 @@ static bool matches(const struct pl_search *search, struct pl_item item)
 static int add_candidate(struct pl_search *search, struct pl_item entry, double high)
 {
     struct candidate candidate = { .high = high };
+    size_t pk_len;
 
     pl_buf_clear(&search->bytes);
-    if (pl_key_schema_append(&search->op->plan.table->keys, entry, &search->bytes, &candidate.pk_len, NULL) !=
+    if (pl_key_schema_append(&search->op->plan.table->keys, entry, &search->bytes, &pk_len, NULL) !=
         PL_KEY_WHOLE)
         return PL_ECORRUPT;
     if (pl_buf_status(&search->bytes) != 0 || pl_buf_reserve(&search->candidates, sizeof candidate) == NULL)
@@ -167,35 +126,20 @@ static void begin_scoring(struct pl_search *search)
               compare_candidates);
 }
 
-/* PL_ENOTFOUND: it was deleted. */
-static int read_item(struct pl_search *search, const struct candidate *candidate, struct pl_item *out)
-{
-    struct pl_keyspace space = { PL_KIND_ITEM, search->op->plan.table->id, search->source.partition_count };
-    struct pl_bytes record;
-    struct pl_key key;
-    int rc;
-
-    pl_key_build(&key, &space, pl_bytes(candidate->key, candidate->pk_len),
-                 pl_bytes(candidate->key + candidate->pk_len, candidate->len - candidate->pk_len));
-    rc = pl_snapshot_get(search->reader.snapshot, pl_key_view(&key), &record);
-    if (rc != 0)
-        return rc;
-    return pl_record_find(record, pl_bytes(candidate->key, candidate->len), out) ? 0 : PL_ENOTFOUND;
-}
-
 /* The item may have changed since its entry was read. So the score, the condition and the attributes all come from the item. */
 static int score(struct pl_search *search, const struct candidate *candidate)
 {
     struct pl_hit hit = { .key = pl_bytes(candidate->key, candidate->len) };
-    int rc = search->is_second_pass && is_hit(search, hit.key) ? PL_ENOTFOUND
-                                                               : read_item(search, candidate, &hit.item);
+    int rc =
+        search->is_second_pass && is_hit(search, hit.key)
+            ? PL_ENOTFOUND
+            : pl_search_hit_read(search->op, search->reader.snapshot, search->source.partition_count, &hit);
 
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
     if (!pl_search_hit_score(search->op, &search->probe, &hit))
         return 0;
-    pl_arena_reset(&search->arena);
-    return offer_hit(search, hit);
+    return pl_best_hits_offer(&search->best, search->op, hit);
 }
 
 static int score_next(struct pl_search *search)
@@ -217,14 +161,14 @@ static int score_next(struct pl_search *search)
 
 static double threshold_of(const struct pl_search *search)
 {
-    double exact = merit_of_last_hit(search), estimated = search->lows[search->wanted - 1];
+    double exact = merit_of_last_hit(search), estimated = search->lows[search->best.wanted - 1];
 
     return search->is_second_pass || exact > estimated ? exact : estimated;
 }
 
 static void note_low(struct pl_search *search, double low)
 {
-    uint32_t position = search->wanted - 1;
+    uint32_t position = search->best.wanted - 1;
 
     if (low <= search->lows[position])
         return;
@@ -286,27 +230,17 @@ static int visit_next_block(struct pl_search *search, uint64_t now_ns)
 
 /* ---- the whole search ------------------------------------------------------------------------------- */
 
-/* A group never owns a partition in an older epoch again, so any move changes the sum. */
 static int add_up_epochs(struct pl_search *search, uint64_t *out)
 {
-    struct pl_ownership ownership;
-    int rc = pl_snapshot_renew(search->reader.snapshot);
-
-    if (rc == 0)
-        rc = pl_ownership_read(search->reader.snapshot, search->source.group, &ownership);
-    *out = 0;
-    for (uint32_t partition = search->span.first; partition <= search->span.last && rc == 0; partition++) {
-        *out += pl_ownership_epoch(&ownership, partition);
-        rc = pl_ownership_epoch(&ownership, partition) == 0 ? PL_ENOTLEADER : 0;
-    }
-    return rc;
+    return pl_search_add_up_epochs(search->op, search->reader.snapshot, search->source.group,
+                                   search->source.partition_count, out);
 }
 
 static int begin(struct pl_search *search)
 {
     search->has_begun = true;
     pl_search_probe_init(search->op, &search->probe);
-    for (uint32_t i = 0; i < search->wanted; i++)
+    for (uint32_t i = 0; i < search->best.wanted; i++)
         search->lows[i] = -INFINITY;
     go_to_partition(search, search->span.first);
     return add_up_epochs(search, &search->epochs);
@@ -321,7 +255,7 @@ static int finish(struct pl_search *search)
         return rc;
     if (epochs != search->epochs)
         return PL_ENOTLEADER;
-    return pl_hits_set_reply(search->op, search->hits, search->hit_count);
+    return pl_hits_set_reply(search->op, search->best.all, search->best.count);
 }
 
 static int step(struct pl_search *search, uint64_t now_ns)
@@ -372,7 +306,7 @@ int pl_search_new(const struct pl_search_source *source, struct pl_operation *op
     search->source = *source;
     search->op = op;
     search->span = pl_read_span(op, source->partition_count);
-    search->wanted = pl_hits_wanted(op);
+    search->best.wanted = pl_hits_wanted(op);
     search->reader.index = op->plan.index->vector;
     *out = search;
     return 0;
@@ -380,23 +314,18 @@ int pl_search_new(const struct pl_search_source *source, struct pl_operation *op
 
 size_t pl_search_bytes(const struct pl_search *search)
 {
-    size_t bytes = sizeof *search + search->candidates.capacity + search->bytes.capacity;
-
-    for (uint32_t i = 0; i < search->hit_count; i++)
-        bytes += search->hits[i].key.len + search->hits[i].item.bytes.len;
-    return bytes;
+    return sizeof *search + search->candidates.capacity + search->bytes.capacity +
+           pl_best_hits_bytes(&search->best);
 }
 
 void pl_search_free(struct pl_search *search)
 {
     if (search == NULL)
         return;
-    for (uint32_t i = 0; i < search->hit_count; i++)
-        free((char *)search->hits[i].key.data);
+    pl_best_hits_clear(&search->best);
     drop_candidates_below(search, INFINITY);
     pl_buf_deinit(&search->candidates);
     pl_buf_deinit(&search->bytes);
-    pl_arena_deinit(&search->arena);
     pl_vector_reader_deinit(&search->reader);
     free(search);
 }

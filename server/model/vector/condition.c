@@ -3,6 +3,8 @@
 
 #include "model/expr/internal.h"
 
+#include <xxhash.h>
+
 #define INVALID     "Invalid SearchConditionExpression: "
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
@@ -174,4 +176,26 @@ int pl_search_condition_fit(const struct pl_condition *condition, const struct p
                             struct pl_reason *why)
 {
     return condition == NULL ? 0 : fit(pl_condition_root(condition), index, why);
+}
+
+/* ---- the hash --------------------------------------------------------------------------------------- */
+
+/* Within a parent of the same kind, an AND or OR only adds its terms to the parent's. */
+static uint64_t hash_node(const struct pl_expr_node *node, enum pl_expr_node_kind parent)
+{
+    bool is_unordered = node->kind == PL_EXPR_NODE_AND || node->kind == PL_EXPR_NODE_OR;
+    uint64_t hash = node->kind == PL_EXPR_NODE_CALL ? node->function : 0;
+
+    if (node->kind == PL_EXPR_NODE_PATH)
+        return XXH3_64bits(node->path->steps[0].name.data, node->path->steps[0].name.len);
+    if (node->kind == PL_EXPR_NODE_VALUE)
+        return XXH3_64bits_withSeed(node->value.payload.data, node->value.payload.len, node->value.type);
+    for (uint32_t i = 0; i < node->child_count; i++)
+        hash = hash * (is_unordered ? 1 : 3) + hash_node(node->children[i], node->kind);
+    return is_unordered && node->kind == parent ? hash : XXH3_64bits_withSeed(&hash, sizeof hash, node->kind);
+}
+
+uint64_t pl_search_condition_hash(const struct pl_condition *condition)
+{
+    return condition == NULL ? 0 : hash_node(pl_condition_root(condition), PL_EXPR_NODE_NOT);
 }

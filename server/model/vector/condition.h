@@ -20,4 +20,7 @@ int pl_search_condition_tenant(const struct pl_condition *condition, struct pl_b
 int pl_search_condition_fit(const struct pl_condition *condition, const struct pl_index *index,
                             struct pl_reason *why);
 
+/** A hash that ignores placeholders and the order within AND and OR, which a Lua table does not keep. `condition` may be NULL. */
+uint64_t pl_search_condition_hash(const struct pl_condition *condition);
+
 #endif

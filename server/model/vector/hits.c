@@ -5,6 +5,8 @@
 
 #include <math.h>
 
+#define HAS_SNIPPETS (UINT32_C(1) << 31)
+
 struct head {
     double score, rank;
     uint32_t size_bytes, key_len, item_len;
@@ -20,19 +22,27 @@ int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b)
 bool pl_hits_take(struct pl_bytes *rest, struct pl_hit *out)
 {
     struct head head;
+    struct pl_bytes snippets = { 0 };
     size_t len;
 
     if (rest->len < sizeof head)
         return false;
     memcpy(&head, rest->data, sizeof head);
     len = sizeof head + (size_t)head.key_len + head.item_len;
+    if ((head.size_bytes & HAS_SNIPPETS) != 0) {
+        if (len + 4 > rest->len)
+            return false;
+        snippets = pl_bytes(rest->data + len + 4, pl_get_le32(rest->data + len));
+        len += 4 + snippets.len;
+    }
     if (len > rest->len)
         return false;
     *out = (struct pl_hit){ .score = head.score,
                             .rank = head.rank,
                             .key = pl_bytes(rest->data + sizeof head, head.key_len),
                             .item = { pl_bytes(rest->data + sizeof head + head.key_len, head.item_len),
-                                      head.size_bytes } };
+                                      head.size_bytes & ~HAS_SNIPPETS },
+                            .snippets.bytes = snippets };
     *rest = pl_bytes(rest->data + len, rest->len - len);
     return true;
 }
@@ -42,7 +52,8 @@ bool pl_hits_are_valid(struct pl_bytes hits)
     struct pl_hit hit;
 
     for (uint32_t count = 0; count < PL_HITS_INTERNAL_MAX && pl_hits_take(&hits, &hit); count++)
-        if (!isfinite(hit.score) || !isfinite(hit.rank) || pl_item_check(hit.item.bytes, &hit.item) != 0)
+        if (!isfinite(hit.score) || !isfinite(hit.rank) || pl_item_check(hit.item.bytes, &hit.item) != 0 ||
+            (hit.snippets.bytes.len > 0 && pl_item_check(hit.snippets.bytes, &hit.snippets) != 0))
             return false;
     return hits.len == 0;
 }
@@ -59,7 +70,8 @@ int pl_hits_set_reply(struct pl_operation *op, const struct pl_hit *hits, uint32
 
     for (uint32_t i = 0; i < count; i++) {
         len += sizeof(struct head) + hits[i].key.len + hits[i].item.bytes.len;
-        size_bytes += hits[i].item.size_bytes;
+        len += hits[i].snippets.bytes.len > 0 ? 4 + hits[i].snippets.bytes.len : 0;
+        size_bytes += hits[i].item.size_bytes + hits[i].snippets.bytes.len;
     }
     if (size_bytes > PL_HITS_BYTES_MAX)
         return pl_operation_refuse(
@@ -74,7 +86,12 @@ int pl_hits_set_reply(struct pl_operation *op, const struct pl_hit *hits, uint32
         struct head head = { hit->score, hit->rank, hit->item.size_bytes, (uint32_t)hit->key.len,
                              (uint32_t)hit->item.bytes.len };
 
+        head.size_bytes |= hit->snippets.bytes.len > 0 ? HAS_SNIPPETS : 0;
         to = copy(copy(copy(to, pl_bytes(&head, sizeof head)), hit->key), hit->item.bytes);
+        if (hit->snippets.bytes.len == 0)
+            continue;
+        pl_put_le32(to, (uint32_t)hit->snippets.bytes.len);
+        to = copy(to + 4, hit->snippets.bytes);
     }
     return 0;
 }

@@ -8,12 +8,16 @@
  * The result of a SEARCH, as `reply.text` holds it: hits one after another, the nearest first.
  *
  *     hit = score f64 ▸ rank f64 ▸ size_bytes u32 ▸ key length u32 ▸ item length u32 ▸ key ▸ item
+ *
+ * If `size_bytes` has its highest bit set, the hit ends with: length u32 ▸ snippets.
  */
 struct pl_hit {
     double score;
     double rank;         /* the score, negated where a higher one is nearer */
     struct pl_bytes key; /* the item's encoded primary key, which orders equal scores */
     struct pl_item item; /* projected */
+    struct pl_item
+        snippets; /* of a text search: for each name a list of { text, match }. Empty: none were asked for */
 };
 
 enum { PL_HITS_DEFAULT = 10, PL_HITS_MAX = 100, PL_HITS_BYTES_MAX = 16 << 20 };

@@ -21,6 +21,7 @@ int pl_result_page_preview(struct pl_result_page *page, const struct pl_item *it
 {
     struct pl_index_preview preview = { .table_id = page->parsed.plan.table->id,
                                         .index_id = page->parsed.plan.index->id,
+                                        .text_index = page->parsed.plan.index->name,
                                         .items = items,
                                         .item_count = count,
                                         .take = take,

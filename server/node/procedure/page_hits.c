@@ -2,6 +2,7 @@
 #include "node/procedure/page_internal.h"
 
 #include "engine/execute/search_hit.h"
+#include "model/text/request.h"
 
 #include <stdlib.h>
 
@@ -13,6 +14,8 @@ static struct pl_hit *hits_of(const struct pl_result_page *page, uint32_t *count
 
 static int open_hits(struct pl_result_page *page)
 {
+    if (page->parsed.asked.text != NULL)
+        return 0;
     page->probe = pl_arena_alloc(&page->parsed.arena, sizeof *page->probe);
     if (page->probe == NULL)
         return PL_ENOMEM;
@@ -42,21 +45,32 @@ static int take_hits(struct pl_result_page *page, struct pl_item **rows, uint32_
     return 0;
 }
 
+/* Returns 1 for a hit, 0 for none, or PL_ENOMEM. A text is scored with the statistics of the stored hits. */
+static int score(struct pl_result_page *page, struct pl_hit *hit)
+{
+    if (page->parsed.asked.text == NULL)
+        return pl_search_hit_score(&page->parsed, page->probe, hit);
+    return pl_search_hit_score_text(&page->parsed, &page->stored.reply.text_page->statistics, hit);
+}
+
 static int add_hit(struct pl_result_page *page, struct pl_item item)
 {
     struct pl_arena *arena = &page->parsed.arena;
     struct pl_hit hit = { .item = item };
     size_t pk_len;
+    int rc;
 
-    if (!pl_search_hit_score(&page->parsed, page->probe, &hit))
-        return 0;
     pl_buf_clear(&page->scratch);
     if (pl_key_schema_append(&page->parsed.plan.table->keys, item, &page->scratch, &pk_len, NULL) !=
         PL_KEY_WHOLE)
         return PL_ECORRUPT;
     hit.key = pl_buf_view(&page->scratch);
-    if (pl_buf_status(&page->scratch) != 0 || pl_result_page_keep(arena, &hit.key) != 0 ||
-        pl_search_hit_project(&page->parsed, &hit, arena, &page->scratch) != 0 ||
+    if (pl_buf_status(&page->scratch) != 0 || pl_result_page_keep(arena, &hit.key) != 0)
+        return PL_ENOMEM;
+    rc = score(page, &hit);
+    if (rc <= 0)
+        return rc;
+    if (pl_search_hit_project(&page->parsed, &hit, arena, &page->scratch) != 0 ||
         (hit.item.bytes.len > 0 && pl_result_page_keep(arena, &hit.item.bytes) != 0))
         return PL_ENOMEM;
     pl_buf_append(&page->rows, &hit, sizeof hit);
@@ -86,6 +100,12 @@ static int give_hits(struct pl_result_page *page)
         hits = &none;
     qsort(hits, count, sizeof *hits, compare_hits);
     page->request->reply = (struct pl_reply){ .scanned = page->stored.reply.scanned };
+    if (page->parsed.asked.text != NULL) {
+        page->request->reply.text_page =
+            pl_text_page_copy(page->stored.reply.text_page, &page->request->arena);
+        if (page->request->reply.text_page == NULL)
+            return PL_ENOMEM;
+    }
     return pl_hits_set_reply(page->request, hits, count < wanted ? count : wanted);
 }
 

@@ -152,6 +152,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .left_out = pl_shard_left_out(shard),
                                        .invalidations = pl_shard_invalidations(shard),
                                        .vector_blocks = pl_shard_vector_blocks(shard),
+                                       .text_copies = pl_shard_text_copies(shard),
                                        .sequences = pl_shard_sequences(shard),
                                        .lease = pl_shard_lease(shard),
                                        .locks = pl_shard_locks(shard),

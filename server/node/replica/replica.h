@@ -49,6 +49,7 @@ struct pl_replica {
     struct pl_left_out *left_out;
     struct pl_invalidations *invalidations;
     struct pl_vector_blocks *vector_blocks;
+    struct pl_text_copies *text_copies;
     const struct pl_sequences *sequences;
     const struct pl_lease *lease; /* NULL on a single server, as is the next */
     const struct pl_lock_table *locks;

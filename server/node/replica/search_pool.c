@@ -3,19 +3,25 @@
 
 #include "base/timed_wait.h"
 #include "node/replica/attachment.h"
+#include "storage/store/cold_alert.h"
 
 #include <sched.h>
 
 #define SLICE_NS (2 * PL_MS_NS)
+#define BRIEF_NS (PL_MS_NS / 4)
+#define COLD_NS  (2000 * PL_MS_NS) /* after the process has waited for the disk */
 
 /* In the operation's arena. */
 struct pl_search_job {
     struct pl_search_job *next;
     struct pl_operation *op;
     struct pl_search_source source;
-    struct pl_search *search; /* NULL before its first slice */
-    size_t held_bytes;        /* after its last slice */
-    uint32_t generation;      /* of the blocks, when the router admitted it */
+    struct pl_text_copies *copies;
+    struct pl_search *search; /* one of these two, from its first slice on */
+    struct pl_text_search *text_search;
+    bool was_parked;
+    size_t held_bytes;   /* after its last slice */
+    uint32_t generation; /* of the blocks, when the router admitted it */
     struct pl_replica_set *set;
     struct pl_replica *replica; /* a reference from the set; NULL if the replica outlives the attachment */
 };
@@ -35,23 +41,51 @@ static struct pl_search_job *pop(struct pl_search_queue *queue)
     return job;
 }
 
-/* True: the reply is complete. */
-static bool run_slice(struct pl_search_job *job)
+static void end_job(struct pl_search_job *job, int rc)
+{
+    pl_search_free(job->search);
+    pl_text_search_free(job->text_search);
+    pl_replica_set_put(job->set, job->replica);
+    job->op->reply.rc = rc;
+}
+
+static void refuse(struct pl_search_job *job, int rc)
+{
+    if (rc == PL_EOVERLOAD)
+        pl_operation_refuse(job->op, rc, "too many searches are already waiting: try again later");
+    else if (rc == PL_ECLOSED)
+        pl_operation_refuse(job->op, rc, "the server is stopping, so the search was not run");
+    end_job(job, rc);
+}
+
+static int search_vectors(struct pl_search_job *job)
+{
+    int rc = job->search == NULL ? pl_search_new(&job->source, job->op, &job->search) : 0;
+
+    if (rc == 0)
+        rc = pl_search_run(job->search, SLICE_NS);
+    return rc > 0 ? PL_TEXT_MORE : rc;
+}
+
+static int search_texts(struct pl_search_job *job, bool is_brief)
+{
+    int rc = job->text_search == NULL ? pl_text_search_new(job->copies, job->op, &job->text_search) : 0;
+
+    return rc != 0 ? rc : pl_text_search_run(job->text_search, is_brief ? BRIEF_NS : SLICE_NS, is_brief);
+}
+
+/* PL_TEXT_DONE: the reply is complete, and may be a failure. */
+static enum pl_text_progress run_slice(struct pl_search_job *job, bool is_brief)
 {
     int rc = job->op->is_abandoned != NULL && atomic_load(job->op->is_abandoned) ? PL_ECLOSED : 0;
 
-    if (rc == 0 && job->search == NULL)
-        rc = pl_search_new(&job->source, job->op, &job->search);
     if (rc == 0)
-        rc = pl_search_run(job->search, SLICE_NS);
+        rc = job->op->asked.text != NULL ? search_texts(job, is_brief) : search_vectors(job);
     if (rc > 0)
-        return false;
-    pl_search_free(job->search);
+        return rc;
     /* A state transfer has begun, so the search may have read an incomplete store. */
-    job->op->reply.rc =
-        pl_vector_blocks_generation(job->source.blocks) != job->generation ? PL_ENOTLEADER : rc;
-    pl_replica_set_put(job->set, job->replica);
-    return true;
+    end_job(job, pl_vector_blocks_generation(job->source.blocks) != job->generation ? PL_ENOTLEADER : rc);
+    return PL_TEXT_DONE;
 }
 
 /* ---- the threads ------------------------------------------------------------------------------------ */
@@ -73,25 +107,55 @@ static void move_largest_first(struct pl_search_queue *queue)
         push(queue, pop(queue));
 }
 
-/* Waits for a job. NULL: it is time to stop. */
-static struct pl_search_job *take_job(struct pl_search_pool *pool)
+static void admit_waiting(struct pl_search_pool *pool)
 {
-    struct pl_search_job *job;
-
-    pthread_mutex_lock(&pool->lock);
-    while ((pool->ready.first == NULL || (is_over_limit(pool) && pool->busy_count > 0)) && !pool->stops)
-        pthread_cond_wait(&pool->wake, &pool->lock);
-    if (is_over_limit(pool))
-        move_largest_first(&pool->ready);
-    job = pool->ready.first == NULL ? NULL : pop(&pool->ready);
-    pool->busy_count += job != NULL;
-    pthread_mutex_unlock(&pool->lock);
-    return job;
+    for (; pool->waiting.first != NULL && pool->running_count < PL_SEARCHES_RUNNING_MAX;
+         pool->running_count++)
+        push(&pool->ready, pop(&pool->waiting));
 }
 
-static void end_slice(struct pl_search_pool *pool, struct pl_search_job *job, bool is_complete)
+static void unpark_all(struct pl_search_pool *pool)
 {
-    size_t held_bytes = is_complete ? 0 : pl_search_bytes(job->search);
+    while (pool->parked.first != NULL)
+        push(&pool->waiting, pop(&pool->parked));
+}
+
+/* The keeper's next slice unparks it, even if that finds nothing to do. So it cannot miss the end of the work that it waits for. */
+static int park(struct pl_search_pool *pool, struct pl_search_job *job)
+{
+    if (pool->refuses_waiting)
+        return PL_ECLOSED;
+    if (!job->was_parked && pool->patient_count == PL_SEARCHES_WAITING_MAX)
+        return PL_EOVERLOAD;
+    pool->patient_count += !job->was_parked;
+    job->was_parked = pool->keeper_has_work = true;
+    push(&pool->parked, job);
+    return 0;
+}
+
+static void count_out(struct pl_search_pool *pool, const struct pl_search_job *job)
+{
+    pool->count--;
+    pool->patient_count -= job->was_parked;
+}
+
+/* These two are called with the lock, and release it while they work. */
+static void serve_search(struct pl_search_pool *pool)
+{
+    enum pl_text_progress progress;
+    struct pl_search_job *job;
+    size_t held_bytes = 0;
+    int refusal;
+
+    if (is_over_limit(pool))
+        move_largest_first(&pool->ready);
+    job = pop(&pool->ready);
+    pool->busy_count++;
+    pthread_mutex_unlock(&pool->lock);
+    progress = run_slice(job, false);
+    if (progress == PL_TEXT_MORE)
+        held_bytes =
+            job->search != NULL ? pl_search_bytes(job->search) : pl_text_search_bytes(job->text_search);
 
     pthread_mutex_lock(&pool->lock);
     if (is_over_limit(pool) && held_bytes < job->held_bytes)
@@ -99,51 +163,119 @@ static void end_slice(struct pl_search_pool *pool, struct pl_search_job *job, bo
     pool->held_bytes = pool->held_bytes - job->held_bytes + held_bytes;
     job->held_bytes = held_bytes;
     pool->busy_count--;
-    pool->count -= is_complete;
-    if (!is_complete)
+    if (progress == PL_TEXT_MORE) {
         push(&pool->ready, job);
-    else if (pool->waiting.first != NULL)
-        push(&pool->ready, pop(&pool->waiting));
+        return;
+    }
+    pool->running_count--;
+    admit_waiting(pool);
+    refusal = progress == PL_TEXT_DONE ? 0 : park(pool, job);
+    if (progress != PL_TEXT_DONE && refusal == 0)
+        return;
+    count_out(pool, job);
     pthread_mutex_unlock(&pool->lock);
-    if (is_complete)
-        pl_attachment_return(job->op, job->op);
+    if (refusal != 0)
+        refuse(job, refusal);
+    pl_attachment_return(job->op, job->op);
+    pthread_mutex_lock(&pool->lock);
+}
+
+static void serve_keeper(struct pl_search_pool *pool)
+{
+    bool has_more;
+
+    pool->keeper_has_work = false;
+    pool->keeper_runs = true;
+    pthread_mutex_unlock(&pool->lock);
+    has_more = pl_text_keeper_work(pool->keeper, SLICE_NS);
+    pthread_mutex_lock(&pool->lock);
+    pool->keeper_runs = false;
+    pool->keeper_has_work |= has_more;
+    unpark_all(pool);
+    admit_waiting(pool);
+    if (pool->ready.first != NULL)
+        pthread_cond_broadcast(&pool->wake);
+}
+
+static bool has_search(const struct pl_search_pool *pool)
+{
+    return pool->ready.first != NULL && !(is_over_limit(pool) && pool->busy_count > 0);
+}
+
+static bool has_upkeep(const struct pl_search_pool *pool)
+{
+    return pool->keeper_has_work && !pool->keeper_runs;
 }
 
 static void *serve(void *arg)
 {
-    for (struct pl_search_job *job; (job = take_job(arg)) != NULL;)
-        end_slice(arg, job, run_slice(job));
+    struct pl_search_pool *pool = arg;
+
+    pthread_mutex_lock(&pool->lock);
+    while (!pool->stops) {
+        if (!has_search(pool) && !has_upkeep(pool))
+            pthread_cond_wait(&pool->wake, &pool->lock);
+        if (has_search(pool))
+            serve_search(pool);
+        if (has_upkeep(pool))
+            serve_keeper(pool);
+    }
+    pthread_mutex_unlock(&pool->lock);
     return NULL;
+}
+
+static void add_thread_if_busy(struct pl_search_pool *pool)
+{
+    if (pool->running_count + pool->keeper_runs >= pool->thread_count &&
+        pool->thread_count < pool->threads_max)
+        pool->thread_count +=
+            pl_driver_thread(&pool->threads[pool->thread_count], "pl-search", serve, pool) == 0;
 }
 
 static int submit(struct pl_search_pool *pool, struct pl_search_job *job)
 {
-    int rc;
+    int rc = 0;
 
     pthread_mutex_lock(&pool->lock);
-    if (pool->count >= pool->thread_count && pool->thread_count < pool->threads_max)
-        pool->thread_count +=
-            pl_driver_thread(&pool->threads[pool->thread_count], "pl-search", serve, pool) == 0;
-    rc = pool->thread_count == 0                                            ? PL_ENOMEM
-         : pool->count >= PL_SEARCHES_RUNNING_MAX && pool->refuses_waiting  ? PL_ECLOSED
-         : pool->count == PL_SEARCHES_RUNNING_MAX + PL_SEARCHES_WAITING_MAX ? PL_EOVERLOAD
-                                                                            : 0;
-    if (rc == 0)
-        push(pool->count++ < PL_SEARCHES_RUNNING_MAX ? &pool->ready : &pool->waiting, job);
+    add_thread_if_busy(pool);
+    if (pool->thread_count == 0)
+        rc = PL_ENOMEM;
+    else if (pool->running_count == PL_SEARCHES_RUNNING_MAX && pool->refuses_waiting)
+        rc = PL_ECLOSED;
+    else if (pool->count - pool->patient_count == PL_SEARCHES_RUNNING_MAX + PL_SEARCHES_WAITING_MAX)
+        rc = PL_EOVERLOAD;
+    if (rc == 0) {
+        pool->count++;
+        push(&pool->waiting, job);
+        admit_waiting(pool);
+    }
     pthread_mutex_unlock(&pool->lock);
     pthread_cond_signal(&pool->wake);
     return rc;
 }
 
+void pl_search_pool_wake(void *state)
+{
+    struct pl_search_pool *pool = state;
+
+    pthread_mutex_lock(&pool->lock);
+    if (!pool->keeper_runs)
+        add_thread_if_busy(pool);
+    pool->keeper_has_work = true;
+    pthread_mutex_unlock(&pool->lock);
+    pthread_cond_signal(&pool->wake);
+}
+
 /* ---- the interface ---------------------------------------------------------------------------------- */
 
-void pl_search_pool_init(struct pl_search_pool *pool)
+void pl_search_pool_init(struct pl_search_pool *pool, struct pl_text_keeper *keeper)
 {
     cpu_set_t cores;
     uint32_t half = sched_getaffinity(0, sizeof cores, &cores) == 0 ? (uint32_t)CPU_COUNT(&cores) / 2
                                                                     : PL_SEARCH_THREADS_MAX;
 
-    *pool = (struct pl_search_pool){ .threads_max = half == 0                      ? 1
+    *pool = (struct pl_search_pool){ .keeper = keeper,
+                                     .threads_max = half == 0                      ? 1
                                                     : half < PL_SEARCH_THREADS_MAX ? half
                                                                                    : PL_SEARCH_THREADS_MAX };
     pthread_mutex_init(&pool->lock, NULL);
@@ -167,27 +299,17 @@ size_t pl_search_pool_held_bytes(struct pl_search_pool *pool)
     return bytes;
 }
 
-/* The job has not begun. */
-static void refuse(struct pl_search_job *job, int rc)
-{
-    pl_replica_set_put(job->set, job->replica);
-    if (rc == PL_EOVERLOAD)
-        pl_operation_refuse(job->op, rc, "too many searches are already waiting: try again later");
-    else if (rc == PL_ECLOSED)
-        pl_operation_refuse(job->op, rc, "the server is stopping, so the search was not run");
-    job->op->reply.rc = rc;
-}
-
 void pl_search_pool_refuse_waiting(struct pl_search_pool *pool)
 {
     struct pl_search_queue waiting;
 
     pthread_mutex_lock(&pool->lock);
     pool->refuses_waiting = true;
+    unpark_all(pool);
     waiting = pool->waiting;
     pool->waiting.first = NULL;
-    if (waiting.first != NULL)
-        pool->count = PL_SEARCHES_RUNNING_MAX;
+    for (const struct pl_search_job *job = waiting.first; job != NULL; job = job->next)
+        count_out(pool, job);
     pthread_mutex_unlock(&pool->lock);
     while (waiting.first != NULL) {
         struct pl_search_job *job = pop(&waiting);
@@ -219,6 +341,20 @@ static int hand_over(const struct pl_attachment_source *source, const struct pl_
                                                               : submit(source->search_pool, job);
 }
 
+/* The caller's thread must not wait for the disk, and a search that has to queue must not hold memory yet. */
+static bool may_begin_here(const struct pl_attachment_source *source)
+{
+    struct pl_search_pool *pool = source->search_pool;
+    uint64_t now_ns = pl_clock_monotonic_ns(&source->clock);
+
+    pl_cold_alert_poll();
+    if (atomic_load(&pool->cold_epoch) != atomic_load(&pl_cold_alert_epoch)) {
+        atomic_store(&pool->cold_epoch, atomic_load(&pl_cold_alert_epoch));
+        atomic_store(&pool->cold_until_ns, now_ns + COLD_NS);
+    }
+    return now_ns >= atomic_load(&pool->cold_until_ns) && pool->running_count < PL_SEARCHES_RUNNING_MAX;
+}
+
 bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_replica *replica,
                         struct pl_operation *op)
 {
@@ -233,14 +369,17 @@ bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_rep
         .op = op,
         .source = { replica->state, replica->vector_blocks, source->partition_count, replica->group,
                     source->clock },
+        .copies = replica->text_copies,
         .generation = pl_vector_blocks_generation(replica->vector_blocks),
         .set = source->replicas,
     };
     if (!source->threads) {
-        while (!run_slice(job))
+        while (run_slice(job, false) != PL_TEXT_DONE)
             continue;
         return true;
     }
+    if (op->asked.text != NULL && may_begin_here(source) && run_slice(job, true) == PL_TEXT_DONE)
+        return true;
     rc = hand_over(source, replica, job);
     if (rc != 0)
         refuse(job, rc);

@@ -133,11 +133,13 @@ static void add_state(cJSON *to, const struct pl_description *d)
     if (d->lacks_space)
         pl_json_add_text(to, "waits_for", "disk space");
     pl_json_add_if_true(to, "counts_incomplete", d->is_incomplete);
-    if (table->index_count == 0 || table->backup.kind != PL_BACKUP_NONE)
+    if (pl_table_index_at(table, 0) == NULL || table->backup.kind != PL_BACKUP_NONE)
         return;
     indexes = pl_json_add_object(to, "index_state");
     for (uint32_t i = 0; i < table->index_count; i++)
         add_index(indexes, d, i);
+    for (uint32_t i = 0; i < table->text_index_count; i++)
+        pl_json_add_text(pl_json_add_named_object(indexes, table->text_indexes[i].name), "state", "active");
 }
 
 int pl_describe_table(const struct pl_description *description, struct pl_buf *out)

@@ -9,6 +9,7 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_read.h"
+#include "engine/execute/search_partitions.h"
 #include "model/json/simple_key.h"
 #include "node/router/gather.h"
 #include "node/router/internal.h"
@@ -66,6 +67,8 @@ static int look_up_owner(struct pl_router *router, struct pl_operation *op, stru
     for (uint32_t p = span.first; p <= span.last; p++) {
         uint32_t epoch = pl_ownership_epoch(&router->ownership, p);
 
+        if (op->asked.text != NULL && !pl_search_covers(op, p))
+            continue;
         if (epoch == 0 || epoch < asked_epoch(&op->asked.run, p))
             return PL_EMOVED;
         *epochs += epoch;

@@ -18,7 +18,7 @@ static int check_read(const struct pl_tables *tables, struct pl_operation *op,
         return pl_operation_fail(op, PL_ENOTABLE, NULL);
     if (read->plan.index == NULL)
         return 0;
-    index = pl_table_index(table, read->plan.index->name);
+    index = pl_table_any_index(table, read->plan.index->name);
     if (index != NULL && index->id == read->plan.index->id)
         return 0;
     return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s", (int)read->plan.index->name.len,

@@ -2,6 +2,7 @@
 #include "protocol/line/line_parser.h"
 
 #include "model/matched_words.h"
+#include "model/text/request.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +10,16 @@
 
 /*
  * Any clause ends an expression, even one that the verb does not take: then that clause is named in the error.
- * RAW is the exception, because programs that are older than the clause may have an attribute of that name.
+ * RAW and the clauses of a text search are exceptions, because programs that are older than they are may have attributes of those names.
  */
 static const char *const stops[] = {
+#define PL_CLAUSE_STOP(name, word, takes, grammar) PL_CLAUSE_##name >= PL_CLAUSE_RAW ? "" : (word),
+    PL_CLAUSE_MAP(PL_CLAUSE_STOP)
+#undef PL_CLAUSE_STOP
+        NULL
+};
+
+static const char *const text_stops[] = {
 #define PL_CLAUSE_STOP(name, word, takes, grammar) PL_CLAUSE_##name == PL_CLAUSE_RAW ? "" : (word),
     PL_CLAUSE_MAP(PL_CLAUSE_STOP)
 #undef PL_CLAUSE_STOP
@@ -21,7 +29,8 @@ static const char *const stops[] = {
 static int take_expression(struct pl_line_parser *p, const char *what, const char *const *until,
                            struct pl_bytes *out)
 {
-    struct pl_bytes text = pl_expr_extent(pl_bytes(p->at, (size_t)(p->end - p->at)), until);
+    struct pl_bytes text = pl_expr_extent(pl_bytes(p->at, (size_t)(p->end - p->at)),
+                                          p->op->asked.text != NULL ? text_stops : until);
 
     while (text.len > 0 && pl_line_is_space(text.data[text.len - 1]))
         text.len--;
@@ -213,6 +222,79 @@ static int take_projection(struct pl_line_parser *p)
     return take_expression(p, "paths or * after SELECT", stops, &p->op->asked.projection_text);
 }
 
+/* --- text searches --- */
+
+static int take_string(struct pl_line_parser *p, const char *what, struct pl_bytes *out)
+{
+    struct pl_json_reader r;
+    int rc;
+
+    if (p->at == p->end || *p->at != '"')
+        return pl_line_expected(p, what);
+    pl_line_reader_at(p, &r);
+    rc = pl_json_take_string(&r, out, p->why);
+    p->at = r.at;
+    return rc;
+}
+
+/* The parser reports through its own reason. */
+static int adopt_refusal(struct pl_line_parser *p, int rc)
+{
+    struct pl_reason said;
+
+    if (rc != PL_EINVALID)
+        return rc;
+    pl_reason_set(&said, rc, "%s", pl_reason_text(p->op->reply.why, rc));
+    return pl_reason_set(p->why, rc, "%s", said.text);
+}
+
+int pl_line_take_search_text(struct pl_line_parser *p)
+{
+    struct pl_bytes typed = { 0 };
+    int rc = take_string(p, "a text", &typed);
+
+    return rc != 0 ? pl_line_in_argument(p, "text", rc)
+                   : adopt_refusal(p, pl_text_request_begin(p->op, typed));
+}
+
+static int take_snippet_name(struct pl_line_parser *p)
+{
+    struct pl_bytes name = pl_line_word_at(p->at, p->end);
+    const char *comma = name.len == 0 ? NULL : memchr(name.data, ',', name.len);
+    int rc = 0;
+
+    if (comma != NULL)
+        name.len = (size_t)(comma - name.data);
+    if (name.len == 0 || *p->at == '"' || begins_clause(name))
+        rc = take_string(p, "an attribute's name after SNIPPETS", &name);
+    else
+        p->at += name.len;
+    p->at = pl_line_skip_space(p->at, p->end);
+    return rc != 0 ? rc : adopt_refusal(p, pl_text_request_add_snippet(p->op, name));
+}
+
+static int take_text_clause(struct pl_line_parser *p, enum pl_clause_name clause)
+{
+    static const char *const matches[] = { "ANY", "ALL", NULL };
+    struct pl_asked_text *text = p->op->asked.text;
+    uint32_t choice = 0;
+    int rc;
+
+    if (text == NULL)
+        return pl_reason_set(p->why, PL_ESYNTAX, "SEARCH takes %s only with a text, and not with a vector",
+                             pl_clauses[clause].word);
+    if (clause == PL_CLAUSE_AFTER)
+        return take_string(p, "the cursor after AFTER, in quotation marks", &text->after);
+    if (clause == PL_CLAUSE_MATCH) {
+        rc = take_choice(p, "ANY or ALL after MATCH", matches, &choice);
+        text->match_all = choice == 1;
+        return rc;
+    }
+    while ((rc = take_snippet_name(p)) == 0 && p->at < p->end && *p->at == ',')
+        p->at = pl_line_skip_space(p->at + 1, p->end);
+    return rc;
+}
+
 /* --- placeholders --- */
 
 static int count_members(struct pl_line_parser *p, const char *argument, uint32_t *out)
@@ -380,7 +462,12 @@ static int take_clause_body(struct pl_line_parser *p, enum pl_clause_name clause
         return take_projection(p);
     case PL_TAKES_LIMIT:
         return take_count(p, "a page's limit", 1, INT32_MAX, &p->op->asked.walk.limit);
+    case PL_TAKES_MATCH:
+    case PL_TAKES_SNIPPETS:
+        return take_text_clause(p, clause);
     case PL_TAKES_START_KEY:
+        if (p->op->name == PL_OP_SEARCH)
+            return take_text_clause(p, clause);
         p->op->asked.walk.has_start_key = true;
         return pl_line_take_object(p, "key after AFTER", &p->op->asked.walk.start_key);
     case PL_TAKES_SEGMENT:

@@ -572,8 +572,10 @@ static int take_vector(struct pl_line_parser *p)
     struct pl_json_reader r;
     int rc;
 
+    if (p->at < p->end && *p->at == '"')
+        return pl_line_take_search_text(p);
     if (p->at == p->end || *p->at != '[')
-        return pl_line_expected(p, "the vector as a JSON array [..]");
+        return pl_line_expected(p, "the vector as a JSON array [..], or a text in quotation marks");
     pl_line_reader_at(p, &r);
     rc = pl_line_take_condition_args(p, &r, "vector"); /* the two share their place in the operation */
     p->at = r.at;

@@ -83,6 +83,9 @@ int pl_line_take_placeholders(struct pl_line_parser *p, const char *argument, ch
                               struct pl_expr_placeholder **list, uint32_t *count);
 
 /** The clause at p->at (line_clauses.c); p->at moves behind it. PL_ESYNTAX when the verb does not take it. */
+/** The first argument of a text search, which is a JSON string. */
+int pl_line_take_search_text(struct pl_line_parser *p);
+
 int pl_line_take_clause(struct pl_line_parser *p);
 
 /** Everything after the word TRANSACT up to the clauses: fills p->op->children and says which of the two it is. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/exceeded.h"
+#include "model/text/request.h"
 #include "model/transaction.h"
-#include "model/vector/hits.h"
 #include "protocol/line/line_parser.h"
 
 #include "model/json/writer.h"
@@ -220,18 +220,24 @@ static void write_end(struct pl_buf *out, struct pl_bytes tag, const struct pl_o
     bool first = true;
 
     begin(out, tag, "END {");
-    if (is_paged(op) || op->name == PL_OP_SEARCH) {
+    if (is_paged(op) || (op->name == PL_OP_SEARCH && op->asked.text == NULL)) {
         pl_buf_append_format(out, "\"count\":%llu,\"scanned\":%llu", (unsigned long long)reply->count,
                              (unsigned long long)reply->scanned);
         first = false;
     } else if (op->name == PL_OP_BATCH_GET || op->name == PL_OP_TRANSACT_GET ||
-               op->name == PL_OP_DEAD_LETTERS || op->asked.walk.select == PL_SELECT_COUNT) {
+               op->name == PL_OP_DEAD_LETTERS || op->name == PL_OP_SEARCH ||
+               op->asked.walk.select == PL_SELECT_COUNT) {
         pl_buf_append_format(out, "\"count\":%llu", (unsigned long long)reply->count);
         first = false;
     }
     if (reply->has_last_key) {
         pl_buf_append_bytes(out, pl_str(",\"next\":"));
         pl_json_write_item(out, PL_JSON_PLAIN, reply->last_key);
+    }
+    if (op->asked.text != NULL && pl_text_has_cursor(reply)) {
+        pl_buf_append_bytes(out, pl_str(",\"next\":\""));
+        pl_text_cursor_write(reply, out);
+        pl_buf_append_byte(out, '"');
     }
     if (reply->unprocessed > 0) {
         if (!first)
@@ -319,6 +325,10 @@ static void write_hits(struct pl_buf *out, struct pl_bytes tag, const struct pl_
         pl_hits_write_score(out, hit.score);
         pl_buf_append_bytes(out, pl_str(",\"item\":"));
         pl_json_write_item(out, PL_JSON_PLAIN, hit.item);
+        if (hit.snippets.bytes.len > 0) {
+            pl_buf_append_bytes(out, pl_str(",\"snippets\":"));
+            pl_json_write_item(out, PL_JSON_PLAIN, hit.snippets);
+        }
         pl_buf_append_byte(out, '}');
         end(out);
     }
@@ -524,10 +534,10 @@ static void write_key(struct pl_buf *out, const struct pl_key_attribute *attribu
 static void write_names(struct pl_buf *out, const struct pl_table *table)
 {
     pl_buf_append_bytes(out, pl_str(",\"indexes\":["));
-    for (uint32_t i = 0; i < table->index_count; i++) {
+    for (uint32_t i = 0; pl_table_index_at(table, i) != NULL; i++) {
         if (i > 0)
             pl_buf_append_byte(out, ',');
-        pl_json_write_string(out, table->indexes[i].name);
+        pl_json_write_string(out, pl_table_index_at(table, i)->name);
     }
     pl_buf_append_bytes(out, pl_str("],\"triggers\":["));
     for (uint32_t i = 0; i < table->trigger_count; i++) {

@@ -87,10 +87,11 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_SEARCH] = {
         .word = "SEARCH", .kind = PL_VERB_OPERATION, .operation = PL_OP_SEARCH,
         .arguments = { PL_ARGUMENT_SOURCE, PL_ARGUMENT_VECTOR },
-        .clauses = BIT(WHERE) | BIT(LIMIT) | BIT(SELECT) | BIT(NAMES) | BIT(VALUES), .flags = PL_VERB_PASSES_CACHE,
-        .grammar = "SEARCH table/index [number, ...] [WHERE condition] [LIMIT n] [SELECT path, ...] [NAMES {..}] "
-                   "[VALUES {..}]",
-        .summary = "find the items of a vector index that are nearest to a vector",
+        .clauses = BIT(WHERE) | BIT(LIMIT) | BIT(SELECT) | BIT(NAMES) | BIT(VALUES) | BIT(MATCH) | BIT(AFTER) | BIT(SNIPPETS),
+        .flags = PL_VERB_PASSES_CACHE,
+        .grammar = "SEARCH table/index \"text\" | [number, ...] [WHERE condition] [MATCH ANY|ALL] [LIMIT n] [AFTER \"cursor\"] "
+                   "[SELECT path, ...] [SNIPPETS name, ...] [NAMES {..}] [VALUES {..}]",
+        .summary = "find the best items of a text index, or the nearest ones of a vector index",
         .example = "SEARCH Docs/Similar [0.1, 0.7, 0.2] WHERE Tenant = \"acme\" LIMIT 5",
     },
     [PL_VERB_BATCH] = {

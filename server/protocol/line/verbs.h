@@ -66,7 +66,7 @@ enum pl_argument {
     PL_ARGUMENT_SOURCE,       /* table or table/index */
     PL_ARGUMENT_ITEM,         /* a JSON object: the item to store */
     PL_ARGUMENT_KEY,          /* a JSON object: exactly the key */
-    PL_ARGUMENT_VECTOR,       /* a JSON array of numbers */
+    PL_ARGUMENT_VECTOR,       /* a JSON array of numbers, or the JSON string of a text search */
     PL_ARGUMENT_DEFINITION,   /* [table] and a JSON object in the form of model/table.h */
     PL_ARGUMENT_CHANGES,      /* a JSON object: the members of the definition to replace */
     PL_ARGUMENT_BATCH,        /* GET or WRITE, and a JSON object with a member for each table */
@@ -120,7 +120,9 @@ enum { PL_VERB_ARGUMENTS_MAX = 2 };
     X(NAMES, "NAMES", NAMES, "NAMES {\"#name\":\"attribute\"}")                                              \
     X(VALUES, "VALUES", VALUES, "VALUES {\":name\":value}")                                                  \
     X(CAPACITY, "CAPACITY", CAPACITY, "CAPACITY TOTAL|INDEXES")                                              \
-    X(RAW, "RAW", NOTHING, "RAW")
+    X(RAW, "RAW", NOTHING, "RAW")                                                                            \
+    X(MATCH, "MATCH", MATCH, "MATCH ANY|ALL")                                                                \
+    X(SNIPPETS, "SNIPPETS", SNIPPETS, "SNIPPETS name, ...")
 
 enum pl_clause_name {
 #define PL_CLAUSE_NAME(name, word, takes, grammar) PL_CLAUSE_##name,
@@ -144,6 +146,8 @@ enum pl_clause_takes {
     PL_TAKES_NAMES,
     PL_TAKES_VALUES,
     PL_TAKES_CAPACITY,
+    PL_TAKES_MATCH,
+    PL_TAKES_SNIPPETS,
 };
 
 struct pl_clause {

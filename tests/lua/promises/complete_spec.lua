@@ -8,7 +8,7 @@ local server = require "server"
 
 local WITHOUT_ROW = {
   ["it only bounds memory or disk space, or sets a pace, and each start reads it again"] =
-    "--archive-keep-mb --vector-memory-mb --ttl-sweep-ms",
+    "--archive-keep-mb --text-memory-mb --vector-memory-mb --ttl-sweep-ms",
   ["only a power loss shows it, as in tests/crash. A database with regions refuses all but the default"] = "--sync",
   ["it only matters while a clock is in doubt, and each start reads it again"] = "--clock-settle-s",
   ["the rows of backlogs depend on it, because their records are still retried after a day"] = "--stream-retention-ms",

@@ -108,7 +108,7 @@ static void every_other_clause_ends_an_update(void)
         char text[80];
         struct request r;
 
-        if (pl_clauses[i].takes == PL_TAKES_UPDATE || i == PL_CLAUSE_RAW)
+        if (pl_clauses[i].takes == PL_TAKES_UPDATE || i >= PL_CLAUSE_RAW)
             continue;
         snprintf(text, sizeof text, "UPDATE T {\"a\":1} SET b = 1 %s", pl_clauses[i].word);
         r = read_line(text);

@@ -11,6 +11,7 @@
 #include "engine/script/values/bind_item.h"
 #include "model/blind_write.h"
 #include "model/call_wait.h"
+#include "model/text/request.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -306,6 +307,32 @@ static int take_after(lua_State *L, struct pl_call *call)
     return 0;
 }
 
+static int take_cursor(lua_State *L, struct pl_call *call)
+{
+    if (lua_type(L, -1) != LUA_TSTRING)
+        luaL_error(L, "after: expected the cursor of the page before, got a %s", luaL_typename(L, -1));
+    return pl_call_text(L, -1, call, "cursor in after", &call->op->asked.text->after);
+}
+
+static int take_snippets(lua_State *L, struct pl_call *call)
+{
+    int rc = 0, list = lua_gettop(L);
+    struct pl_bytes name;
+
+    pl_contents_check(L, list, "snippets");
+    if (!lua_istable(L, list))
+        luaL_error(L, "snippets: expected a list of attributes' names, got a %s", luaL_typename(L, list));
+    for (lua_pushnil(L); rc == 0 && lua_next(L, list) != 0; lua_pop(L, 1)) {
+        if (!lua_isinteger(L, -2) || lua_type(L, -1) != LUA_TSTRING)
+            luaL_error(L, "snippets: expected a list of attributes' names, such as { \"Body\" }");
+        rc = pl_call_text(L, -1, call, "attribute's name in snippets", &name);
+        if (rc == 0)
+            rc = pl_text_request_add_snippet(call->op, name);
+    }
+    lua_settop(L, list);
+    return rc;
+}
+
 static int take_args(lua_State *L, struct pl_call *call)
 {
     struct pl_value *args = pl_arena_alloc(&call->op->arena, sizeof *args);
@@ -413,7 +440,12 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         op->asked.unvalidated = take_flag(L, "unvalidated");
         break;
     case PL_LUA_AFTER:
-        return take_after(L, call);
+        return op->asked.text != NULL ? take_cursor(L, call) : take_after(L, call);
+    case PL_LUA_MATCH:
+        op->asked.text->match_all = take_choice(L, "match", (const char *const[]){ "any", "all", NULL }) == 1;
+        break;
+    case PL_LUA_SNIPPETS:
+        return take_snippets(L, call);
     case PL_LUA_SEGMENT:
         op->asked.walk.segment = take_count(L, "segment", 0, SEGMENTS_MAX);
         break;

@@ -28,7 +28,9 @@
     X(DESCENDING, "descending")                                                                              \
     X(CONSISTENT, "consistent")                                                                              \
     X(UNVALIDATED, "unvalidated") /* in a function transaction: the read stays out of the read set */        \
-    X(AFTER, "after")             /* a page's last_key */                                                    \
+    X(AFTER, "after")             /* a page's last_key, or a cursor */                                       \
+    X(MATCH, "match")             /* of a text search: "any" or "all" */                                     \
+    X(SNIPPETS, "snippets")       /* of a text search: a list of attributes' names */                        \
     X(SEGMENT, "segment")         /* counted from 0 */                                                       \
     X(SEGMENTS, "segments")       /* how many there are */                                                   \
     X(CAPACITY, "capacity")       /* a table, to which the units used are added */                           \
@@ -51,6 +53,8 @@ enum pl_lua_option {
 #undef PL_LUA_OPTION_NAME
         PL_LUA_OPTION_COUNT
 };
+
+_Static_assert(PL_LUA_OPTION_COUNT <= 32, "a set of options is a uint32_t");
 
 #define PL_LUA_BIT(name) (UINT32_C(1) << PL_LUA_##name)
 #define PL_LUA_CONDITIONAL                                                                                   \

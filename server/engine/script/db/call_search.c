@@ -8,15 +8,19 @@
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_number.h"
 #include "engine/script/values/bind_value.h"
+#include "model/text/request.h"
 #include "model/vector/code.h"
-#include "model/vector/hits.h"
 
-/* db:search(source, vector, opts) returns a list of { score = number, item = table }, or nil, a message and a code. */
-enum { DB = 1, SOURCE, VECTOR, OPTIONS };
+/*
+ * db:search(source, text or vector, opts) returns a list of { score = number, item = table, snippets = table }, or nil, a message and
+ * a code. If a text has more hits, the second result is their cursor.
+ */
+enum { DB = 1, SOURCE, WANTED, OPTIONS };
 
 enum {
     SEARCHING = PL_LUA_BIT(WHERE) | PL_LUA_BIT(LIMIT) | PL_LUA_BIT(PROJECT) | PL_LUA_BIT(NAMES) |
                 PL_LUA_BIT(VALUES) | PL_LUA_BIT(UNVALIDATED),
+    SEARCHING_TEXT = SEARCHING | PL_LUA_BIT(MATCH) | PL_LUA_BIT(AFTER) | PL_LUA_BIT(SNIPPETS),
 };
 
 /* The table is on top of the stack. */
@@ -56,7 +60,25 @@ static int take_vector(lua_State *L, struct pl_call *call)
 {
     call->op->asked.vector = pl_arena_alloc(&call->op->arena, sizeof(struct pl_value));
     return call->op->asked.vector == NULL ? PL_ENOMEM
-                                          : pl_call_value(L, VECTOR, call, "vector", call->op->asked.vector);
+                                          : pl_call_value(L, WANTED, call, "vector", call->op->asked.vector);
+}
+
+/* Bytes that are not UTF-8 only separate words. */
+static int take_text(lua_State *L, struct pl_call *call)
+{
+    struct pl_bytes typed;
+
+    typed.data = lua_tolstring(L, WANTED, &typed.len);
+    return pl_text_request_begin(call->op, typed);
+}
+
+static void push_cursor(lua_State *L, struct pl_call *call)
+{
+    pl_buf_clear(call->rows);
+    pl_text_cursor_write(&call->op->reply, call->rows);
+    if (pl_buf_status(call->rows) != 0)
+        luaL_error(L, "not enough memory");
+    lua_pushlstring(L, call->rows->data, call->rows->len);
 }
 
 static void push_hits(lua_State *L, const struct pl_call *call)
@@ -74,6 +96,10 @@ static void push_hits(lua_State *L, const struct pl_call *call)
         lua_setfield(L, -2, "score");
         pl_call_push_item(L, call, call->op, hit.item);
         lua_setfield(L, -2, "item");
+        if (hit.snippets.bytes.len > 0) {
+            pl_value_push_copy(L, (struct pl_value){ .type = PL_TYPE_M, .payload = hit.snippets.bytes });
+            lua_setfield(L, -2, "snippets");
+        }
         lua_rawseti(L, -2, ++position);
     }
     if (position == 0)
@@ -83,24 +109,32 @@ static void push_hits(lua_State *L, const struct pl_call *call)
 int pl_call_search(lua_State *L)
 {
     struct pl_call *call;
+    bool is_text, has_cursor;
     int rc;
 
     pl_diagnostics_take_arguments(L, OPTIONS);
     lua_settop(L, OPTIONS);
     call = pl_call_begin(L, DB, PL_OP_SEARCH);
     rc = pl_call_source(L, SOURCE, call);
-    luaL_argexpected(L, lua_istable(L, VECTOR) || lua_isuserdata(L, VECTOR), VECTOR, "list of numbers");
+    is_text = lua_type(L, WANTED) == LUA_TSTRING;
+    luaL_argexpected(L, is_text || lua_istable(L, WANTED) || lua_isuserdata(L, WANTED), WANTED,
+                     "string or list of numbers");
+    if (rc == 0 && is_text)
+        rc = take_text(L, call);
     if (rc == 0)
-        rc = pl_options_read(L, OPTIONS, SEARCHING, call);
+        rc = pl_options_read(L, OPTIONS, is_text ? SEARCHING_TEXT : SEARCHING, call);
     if (rc == 0)
         rc = take_where(L, call);
-    if (rc == 0)
+    if (rc == 0 && !is_text)
         rc = take_vector(L, call);
     if (rc == 0)
         rc = pl_call_run(L, call);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
     push_hits(L, call);
+    has_cursor = is_text && pl_text_has_cursor(&call->op->reply);
+    if (has_cursor)
+        push_cursor(L, call);
     pl_call_end(call);
-    return 1;
+    return 1 + has_cursor;
 }

@@ -107,7 +107,7 @@ static const char *const nested_fields[] = {
     "result",      "retries",   "run",     "sort_key",
     "throughput",  "type",      "unique",  "vector",
     "version",     "write",     "zone",    "wait_for_handler",
-    NULL,
+    "language",    "text",      NULL,
 };
 
 /* Under any other name, an inherited function is a method of a class. */

@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/text/search.h"
+
+#include "base/timed_wait.h"
+#include "engine/execute/search_hit.h"
+#include "engine/execute/search_partitions.h"
+#include "engine/text/ranking.h"
+#include "model/text/request.h"
+
+#include <stdlib.h>
+
+#define NAME(bytes) (int)(bytes).len, (bytes).data
+
+enum {
+    RANKING_STEPS = 20000,    /* between two looks at the clock */
+    BRIEF_ITEMS_MAX = 200000, /* one step in a larger copy can take milliseconds */
+};
+
+enum stage { HOLDING, CATCHING_UP, RANKING, READING };
+
+struct pl_text_search {
+    struct pl_text_copies *copies;
+    const struct pl_text_source *source;
+    struct pl_operation *op;
+    struct pl_search_slice slice;
+    uint64_t began_ns;
+    uint64_t epochs; /* see pl_search_add_up_epochs(); 0 before the first slice */
+    bool only_counts;
+
+    enum stage stage;
+    struct pl_text_hold hold;
+    struct pl_ranking *ranking;
+    struct pl_buf key;        /* of the present candidate */
+    struct pl_best_hits best; /* one more than the page has, which shows that another page follows */
+};
+
+/* ---- the copy --------------------------------------------------------------------------------------- */
+
+static void start_again(struct pl_text_search *search)
+{
+    pl_ranking_free(search->ranking);
+    search->ranking = NULL;
+    pl_text_copies_release(search->copies, &search->hold);
+    pl_best_hits_clear(&search->best);
+    search->stage = HOLDING;
+}
+
+static int hold_copy(struct pl_text_search *search)
+{
+    struct pl_operation *op = search->op;
+    int rc =
+        pl_text_copies_hold(search->copies, op->plan.table, op->plan.index, op->plan.tenant, &search->hold);
+
+    if (rc == PL_ENOTFOUND)
+        return pl_operation_refuse(op, PL_EOVERLOAD, PL_TEXT_INDEX_HAS_CHANGED);
+    search->stage = CATCHING_UP;
+    return rc != 0 ? rc : PL_TEXT_MORE;
+}
+
+/* Returns 0 with the read lock. PL_ECONFLICT: the copy has failed since. */
+static int lock_copy(struct pl_text_search *search)
+{
+    struct pl_text_copy *copy = search->hold.copy;
+
+    if ((search->slice.is_brief ? pthread_rwlock_tryrdlock(&copy->lock)
+                                : pthread_rwlock_rdlock(&copy->lock)) != 0)
+        return PL_TEXT_BLOCKED;
+    if (copy->inverted != NULL)
+        return 0;
+    pthread_rwlock_unlock(&copy->lock);
+    return PL_ECONFLICT;
+}
+
+/* ---- ranking ---------------------------------------------------------------------------------------- */
+
+static bool accepts(void *context, struct pl_bytes filters)
+{
+    const struct pl_operation *op = context;
+
+    return pl_condition_test(op->plan.filter, &(struct pl_item){ .bytes = filters });
+}
+
+static bool covers(void *context, uint16_t partition)
+{
+    return pl_search_covers(context, partition);
+}
+
+/* The copy of a partition key has only one partition. */
+static bool is_for_some_partitions(const struct pl_text_search *search)
+{
+    const struct pl_operation *op = search->op;
+
+    if (op->asked.run.epochs.len == 0 ||
+        pl_key_schema_has(&op->plan.index->keys, op->plan.table->keys.partition[0].name))
+        return false;
+    for (uint32_t partition = 0; partition < search->source->partition_count; partition++)
+        if (!pl_search_covers(op, partition))
+            return true;
+    return false;
+}
+
+static int begin_ranking(struct pl_text_search *search)
+{
+    struct pl_operation *op = search->op;
+    const struct pl_text_plan *plan = op->plan.text;
+    bool has_filters = op->plan.filter != NULL && op->plan.index->text->filter_count > 0;
+    struct pl_ranking_request request = { .query = &plan->query,
+                                          .tenant = op->plan.tenant,
+                                          .accepts = has_filters ? accepts : NULL,
+                                          .covers = is_for_some_partitions(search) ? covers : NULL,
+                                          .context = op,
+                                          .statistics = plan->statistics,
+                                          .after_score = plan->after.score,
+                                          .after_key = plan->after.key };
+    struct pl_text_copy *copy = search->hold.copy;
+    int rc = lock_copy(search);
+
+    if (rc != 0)
+        return rc;
+    search->only_counts = request.only_counts = request.covers != NULL && request.statistics == NULL;
+    if (search->slice.is_brief && pl_inverted_item_count(copy->inverted) > BRIEF_ITEMS_MAX)
+        rc = PL_TEXT_BLOCKED;
+    else
+        rc = pl_ranking_new(copy->inverted, &request, &search->ranking);
+    pthread_rwlock_unlock(&copy->lock);
+    if (rc == 0)
+        search->stage = RANKING;
+    return rc != 0 ? rc : PL_TEXT_MORE;
+}
+
+static int catch_up(struct pl_text_search *search)
+{
+    int rc = pl_text_copies_catch_up(search->copies, &search->hold, &search->slice);
+
+    if (rc == PL_ELIMIT)
+        return pl_operation_refuse(
+            search->op, rc,
+            "the text index %.*s does not fit into its %llu MB of memory: raise --text-memory-mb",
+            NAME(search->op->plan.index->name),
+            (unsigned long long)(search->source->keeper->limit_bytes >> 20));
+    return rc == PL_TEXT_DONE ? begin_ranking(search) : rc;
+}
+
+static int rank(struct pl_text_search *search)
+{
+    int rc = lock_copy(search);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_ranking_run(search->ranking, RANKING_STEPS);
+    pthread_rwlock_unlock(&search->hold.copy->lock);
+    if (rc != 0)
+        return rc < 0 ? rc : PL_TEXT_MORE;
+    search->stage = READING;
+    return search->only_counts ? PL_TEXT_DONE : PL_TEXT_MORE;
+}
+
+/* ---- candidates ------------------------------------------------------------------------------------- */
+
+static int read_candidate(struct pl_text_search *search, struct pl_hit hit, uint64_t fields_hash)
+{
+    struct pl_operation *op = search->op;
+    const struct pl_text_query *query = &op->plan.text->query;
+    int rc = pl_search_hit_read(op, search->slice.snapshot, search->source->partition_count, &hit);
+
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    if (pl_text_fields_hash(query->fields, hit.item) == fields_hash)
+        rc = pl_text_has_phrases(query, hit.item) ? pl_search_hit_meets_condition(op, hit.item) : 0;
+    else
+        rc = pl_search_hit_score_text(op, pl_ranking_statistics(search->ranking), &hit);
+    if (rc > 0)
+        rc = pl_best_hits_offer(&search->best, op, hit);
+    pl_snapshot_release_values(search->slice.snapshot);
+    return rc;
+}
+
+static int read_next(struct pl_text_search *search)
+{
+    struct pl_ranked ranked;
+    struct pl_hit hit;
+    int rc = lock_copy(search);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_ranking_next(search->ranking, &ranked);
+    pl_buf_clear(&search->key);
+    if (rc > 0)
+        pl_buf_append_bytes(&search->key, ranked.key);
+    pthread_rwlock_unlock(&search->hold.copy->lock);
+    if (rc <= 0 || pl_buf_status(&search->key) != 0)
+        return rc <= 0 ? rc : PL_ENOMEM;
+    hit = (struct pl_hit){ .score = ranked.score, .rank = -ranked.score, .key = pl_buf_view(&search->key) };
+    if (!pl_best_hits_would_take(&search->best, &hit))
+        return PL_TEXT_DONE;
+    rc = read_candidate(search, hit, ranked.fields_hash);
+    return rc != 0 ? rc : PL_TEXT_MORE;
+}
+
+/* ---- the whole search ------------------------------------------------------------------------------- */
+
+static int step(struct pl_text_search *search)
+{
+    switch (search->stage) {
+    case HOLDING:
+        return search->op->plan.text->query.word_count == 0 ? PL_TEXT_DONE : hold_copy(search);
+    case CATCHING_UP:
+        return catch_up(search);
+    case RANKING:
+        return rank(search);
+    default:
+        return read_next(search);
+    }
+}
+
+static int add_up_epochs(struct pl_text_search *search, uint64_t *out)
+{
+    return pl_search_add_up_epochs(search->op, search->slice.snapshot, search->source->group,
+                                   search->source->partition_count, out);
+}
+
+static int finish(struct pl_text_search *search)
+{
+    struct pl_operation *op = search->op;
+    struct pl_text_page page = { .request_hash = op->plan.text->request_hash,
+                                 .word_count = op->plan.text->query.word_count,
+                                 .has_more = search->best.count == search->best.wanted };
+    uint64_t epochs;
+    int rc = add_up_epochs(search, &epochs);
+
+    if (rc != 0 || epochs != search->epochs)
+        return rc != 0 ? rc : PL_ENOTLEADER;
+    if (search->ranking != NULL)
+        page.statistics = *pl_ranking_statistics(search->ranking);
+    op->reply.text_page = pl_text_page_copy(&page, &op->arena);
+    if (op->reply.text_page == NULL)
+        return PL_ENOMEM;
+    return pl_hits_set_reply(op, search->best.all, search->best.count - page.has_more);
+}
+
+static int run_steps(struct pl_text_search *search)
+{
+    int rc = search->epochs == 0 ? add_up_epochs(search, &search->epochs)
+                                 : pl_snapshot_renew(search->slice.snapshot);
+
+    if (rc != 0)
+        return rc;
+    do {
+        rc = step(search);
+        if (rc == PL_ECONFLICT) {
+            start_again(search);
+            rc = PL_TEXT_MORE;
+        }
+    } while (rc == PL_TEXT_MORE &&
+             pl_clock_monotonic_ns(&search->source->keeper->clock) < search->slice.until_ns);
+    return rc == PL_TEXT_DONE ? finish(search) : rc;
+}
+
+int pl_text_search_run(struct pl_text_search *search, uint64_t time_ns, bool is_brief)
+{
+    const struct pl_text_keeper *keeper = search->source->keeper;
+    uint64_t now_ns = pl_clock_monotonic_ns(&keeper->clock);
+    int rc;
+
+    if (search->epochs == 0)
+        search->began_ns = now_ns;
+    search->slice = (struct pl_search_slice){ .until_ns = now_ns + time_ns, .is_brief = is_brief };
+    rc = pl_snapshot_open(search->source->state, &search->slice.snapshot);
+    if (rc == 0)
+        rc = run_steps(search);
+    pl_snapshot_close(search->slice.snapshot);
+    if (rc > 0 && search->stage <= CATCHING_UP && keeper->wake != NULL &&
+        pl_timed_wait_passed(now_ns, search->began_ns, PL_TEXT_WAIT_S * UINT64_C(1000)))
+        return pl_operation_refuse(search->op, PL_EOVERLOAD,
+                                   "the text index %.*s is still being loaded: try again later",
+                                   NAME(search->op->plan.index->name));
+    return rc;
+}
+
+int pl_text_search_new(struct pl_text_copies *copies, struct pl_operation *op, struct pl_text_search **out)
+{
+    struct pl_text_search *search = calloc(1, sizeof *search);
+
+    if (search == NULL)
+        return PL_ENOMEM;
+    search->copies = copies;
+    search->source = pl_text_copies_source(copies);
+    search->op = op;
+    search->best.wanted = pl_hits_wanted(op) + 1;
+    *out = search;
+    return 0;
+}
+
+size_t pl_text_search_bytes(const struct pl_text_search *search)
+{
+    return sizeof *search + pl_best_hits_bytes(&search->best) +
+           (search->ranking == NULL ? 0 : pl_ranking_bytes(search->ranking));
+}
+
+void pl_text_search_free(struct pl_text_search *search)
+{
+    if (search == NULL)
+        return;
+    start_again(search);
+    pl_buf_deinit(&search->key);
+    free(search);
+}
