@@ -6,13 +6,15 @@
 #include <sys/param.h>
 
 enum {
-    PAGE_MS = 400, /* a transaction waits behind several pages, and must commit within 3 s */
+    PAGE_MS_MIN = 400,
+    PAGE_MS_MAX = 600,   /* a transaction waits behind several pages, and must commit within 3 s */
+    PAGE_LATENCIES = 12, /* the link is idle for at least one latency between two pages */
     LEAST_BYTES = 4 << 10,
     SMALL_BYTES = 32 << 10, /* a page has at least one record, so it can be far larger than was asked for */
     GROWTH = 4,
     LATENCY_MS_MAX = 1000, /* that is believed of a page that was not small */
-    LATENCY_STEP_MS = 10,  /* each allows another `usual_bytes` */
-    USUAL_PAGES_MAX = 8,
+    LATENCY_STEP_MS = 4,   /* each allows `usual_bytes` */
+    USUAL_PAGES_MAX = 16,
     SLOW_FACTOR = 3, /* a request is repeated when it takes so much longer than the last one */
     SLOW_MS_MAX = 120000,
     LOST_MS_MAX = 400, /* that counts of one that was probably lost */
@@ -79,10 +81,14 @@ static void learn_latency(struct pl_pace *pace, uint64_t took_ns, uint64_t bytes
 /* Pages grow slowly once one was too large. With large records, a page that is too small shows nothing of the rate. */
 static void fit_page(struct pl_pace *pace, uint64_t took_ns, uint64_t bytes)
 {
-    uint64_t fitting = bytes * PAGE_MS * PL_MS_NS / (took_ns - pace->latency_ns + 1);
-    uint64_t pages = MIN(1 + pace->latency_ns / (LATENCY_STEP_MS * PL_MS_NS), USUAL_PAGES_MAX);
+    uint64_t page_ns =
+        MIN(MAX(PAGE_LATENCIES * pace->latency_ns, PAGE_MS_MIN * PL_MS_NS), PAGE_MS_MAX * PL_MS_NS);
+    uint64_t fitting = bytes * page_ns / (took_ns - pace->latency_ns + 1);
+    uint64_t pages = MIN(MAX(pace->latency_ns / (LATENCY_STEP_MS * PL_MS_NS), 1), USUAL_PAGES_MAX);
     uint64_t last = pl_pace_page_bytes(pace), most = pace->has_shrunk ? last + last / 4 : GROWTH * last;
 
+    if (fitting < last && fitting > last / 2) /* probably a busy moment, and not a slower link */
+        fitting = (fitting + last) / 2;
     pace->page_bytes = (uint32_t)MIN(fitting, MIN(most, pages * pace->usual_bytes));
     pace->has_shrunk = (pace->has_shrunk || fitting < last) && fitting > least_bytes(pace);
 }

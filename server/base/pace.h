@@ -10,7 +10,7 @@
  * request counts as lost. It only sees times and sizes, so the sender needs to know nothing of it.
  *
  *     request ─▸ │ latency │ the page occupies the link │ ─▸ answer
- *                                  about 400 ms
+ *                                 400 to 600 ms
  *
  * The first page is small, and shows the latency. Each later one is fitted to the time that the last one took. So the link is
  * busy for most of the time, and a small message waits only briefly behind a page.
@@ -20,7 +20,7 @@
  */
 struct pl_pace {
     uint32_t
-        usual_bytes; /* of a page on a fast link. One with a long latency gets up to eight times as much */
+        usual_bytes; /* of a page on a fast link. One with a long latency gets up to 16 times as much */
     uint64_t bytes_per_second; /* at most, for pl_pace_spend() */
 
     /* Private. Zeroes are a transfer that has not begun. */

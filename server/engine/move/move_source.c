@@ -6,7 +6,7 @@
 #include "engine/records/ownership.h"
 #include "engine/records/stream.h"
 
-enum { EFFECT_BYTES_MAX = 1 << 20, LOG_BYTES_MAX = 2 * PL_MOVE_LAG_BYTES_MAX, PAGE_BYTES_MAX = 4 << 20 };
+enum { EFFECT_BYTES_MAX = 1 << 20, LOG_BYTES_MAX = 2 * PL_MOVE_LAG_BYTES_MAX, PAGE_BYTES_MAX = 8 << 20 };
 
 /* ---- an answer ---------------------------------------------------------------------------------------- */
 

@@ -59,7 +59,7 @@ static void a_transfer_fills_its_link_and_leaves_room_for_others(void)
 
         CHECK_MSG(result.carried_bytes <= bytes * 13 / 10, "case %zu", i);
         CHECK_MSG(result.took_ms <= bytes / link.bytes_per_ms * 3 / 2, "case %zu", i);
-        CHECK_MSG(result.longest_ms <= 600 + (2 * link.record_bytes + 16384) / link.bytes_per_ms, "case %zu",
+        CHECK_MSG(result.longest_ms <= 800 + (2 * link.record_bytes + 16384) / link.bytes_per_ms, "case %zu",
                   i);
     }
 }
