@@ -329,10 +329,18 @@ local database = {}
 ---@field names? table<string, string>
 ---@field values? table<string, perilune.value>
 ---@field unvalidated? boolean        lets a procedure that writes rely on the search
+---@field match? "any"|"all"          whether a hit needs any word of the text, the default, or all of them
+---@field after? string               the cursor that the page before has returned for the same text
+---@field snippets? string[]          attributes of a text index, of which each hit gets a snippet
+
+---@class perilune.snippet_part
+---@field text string                 plain text, which must be escaped for HTML
+---@field match? true                 if the text is a word that was searched for
 
 ---@class perilune.hit
 ---@field score number
 ---@field item perilune.item
+---@field snippets? table<string, perilune.snippet_part[]>
 
 ---@class perilune.page
 ---@field items perilune.item[]
@@ -400,14 +408,14 @@ function database:scan(source, options) end
 ---@return string? sentence
 ---@return string? code
 function database:scan_page(source, options) end
----The items that are nearest to a vector, the nearest first.
----@param source string               "table/index", of a vector index
----@param vector number[]
+---The items that match a text best, or that are nearest to a vector, with the best one first.
+---@param source string               "table/index", of a text index or a vector index
+---@param wanted string|number[]      what a user has typed, or a vector
 ---@param options? perilune.search_options
 ---@return perilune.hit[]? hits
----@return string? sentence
+---@return string? cursor_or_sentence with hits, the `after` of the next page if a text has more
 ---@return string? code
-function database:search(source, vector, options) end
+function database:search(source, wanted, options) end
 ---@param source string
 ---@param where? string|table
 ---@param options? perilune.walk_options
@@ -560,7 +568,7 @@ function tail:close() end
 function database:tail(table, options) end
 
 ---@class perilune.index_definition
----@field partition_key? string|string[]   "Name:S"; absent: a local index, unless it has a vector
+---@field partition_key? string|string[]   "Name:S"; absent: a local index, unless it has a text or a vector
 ---@field sort_key? string|string[]
 ---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): (perilune.item|perilune.item[])?
 ---@field from? string[]                   the attributes that a project function sees beside the keys
@@ -570,7 +578,9 @@ function database:tail(table, options) end
 ---@field vector? string                   makes it a vector index of this attribute
 ---@field dimensions? integer              of a vector index: 1 to 4096
 ---@field distance? "cosine"|"euclidean"|"dot_product"  of a vector index; "cosine" if unset
----@field filters? string[]                of a vector index: attributes for the `where` of searches, such as "Year:N"
+---@field filters? string[]                of a text or vector index: attributes for `where`, such as "Year:N"
+---@field text? string[]|table<string, integer>  makes it a text index of these attributes, with weights from 1 to 100
+---@field language? string                 of a text index, such as "english": other forms of a word match too
 
 ---@class perilune.http_request
 ---@field url string

@@ -79,6 +79,16 @@ local function update(value, name)
   if type(value) ~= "table" then text(value, name) end
 end
 
+local function snippets(value, name)
+  contents.check(value, name)
+  of_type("table", "a list of attributes' names")(value, name)
+  for key, attribute in next, value do
+    if type(key) ~= "number" or key % 1 ~= 0 or type(attribute) ~= "string" then
+      failure.misuse('%s: expected a list of attributes\' names, such as { "Body" }', name)
+    end
+  end
+end
+
 -- The server remembers a token for ten minutes, so no request may be repeated later than that.
 local duration = integer(1, 600000)
 
@@ -94,6 +104,7 @@ local RULES = {
   limit = integer(1, 2147483647), page_size = integer(1, 2147483647),
   segment = integer(0, 1000000), segments = integer(1, 1000000),
   after = of_type("table", "a page's last_key"),
+  cursor = of_type("string", "the cursor of the page before"), match = one_of("any", "all"), snippets = snippets,
 
   put = text, update = text, delete = text, check = text, get = text,
   item = any_table, key = any_table, expression = update, raw = flag,
@@ -107,10 +118,11 @@ local RULES = {
 
 ---@param names string the options that a method accepts, separated by spaces
 ---@param only_failures? string[] the values of on_failure, if the method does not accept all
+---@param other_rules? table<string, string> for an option that means something else in this method: its rule
 ---@return fun(given: any): table check returns a copy, because the program may change its table later
-function options.accepting(names, only_failures)
+function options.accepting(names, only_failures, other_rules)
   local rules = {}
-  for name in names:gmatch "%S+" do rules[name] = assert(RULES[name], name) end
+  for name in names:gmatch "%S+" do rules[name] = assert(RULES[other_rules and other_rules[name] or name], name) end
   return function(given)
     local checked = {}
     if given == nil then return checked end

@@ -12,19 +12,37 @@ local SEQUENCES = {
 }
 
 ---@param text string
----@return boolean
-function unicode.is_valid(text)
-  local at = text:match "^[^\128-\255]*()" -- faster than a search
+---@param from integer
+---@return integer? position of the first byte that is not UTF-8
+local function find_invalid(text, from)
+  local at = text:match("^[^\128-\255]*()", from) -- faster than a search
   while at and at <= #text do
     local after
     for i = 1, #SEQUENCES do
       after = text:match(SEQUENCES[i], at)
       if after then break end
     end
-    if not after then return false end
+    if not after then return at end
     at = text:find("[\128-\255]", after)
   end
-  return true
+  return nil
+end
+
+---@param text string
+---@return boolean
+function unicode.is_valid(text)
+  return not find_invalid(text, 1)
+end
+
+---@param text string
+---@return string valid with a space for each byte that is not UTF-8
+function unicode.blank_invalid(text)
+  local parts, from = {}, 1
+  repeat
+    local at = find_invalid(text, from) or #text + 1
+    parts[#parts + 1], from = text:sub(from, at - 1), at + 1
+  until at > #text
+  return table.concat(parts, " ")
 end
 
 ---@param code integer a code point

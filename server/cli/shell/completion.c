@@ -186,6 +186,9 @@ static void offer_operands(const struct search *s)
         offer_words(s->out, pl_syntax_words(&s->syntax));
         break;
     case PL_TAKES_START_KEY:
+        if (s->syntax.verb != &pl_verbs[PL_VERB_SEARCH]) /* which takes a cursor */
+            offer_object(s->out);
+        break;
     case PL_TAKES_NAMES:
     case PL_TAKES_VALUES:
         offer_object(s->out);

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "cli/client/json_member.h"
 #include "cli/shell/pages.h"
+#include "model/json/json.h"
 #include "model/json/tree.h"
 
 static void print_line(struct pl_bytes text, FILE *out)
@@ -68,6 +69,55 @@ static void show_end(const struct pl_shell_reply *reply)
     pl_arena_deinit(&arena);
 }
 
+/* Append a member such as "Body snippet":"My [printer] jams". */
+static void add_snippet(struct pl_buf *row, const cJSON *parts)
+{
+    struct pl_buf text = { 0 };
+
+    pl_buf_append_format(&text, "%s snippet", parts->string);
+    pl_buf_append_byte(row, ',');
+    pl_json_write_string(row, pl_buf_view(&text));
+    pl_buf_clear(&text);
+    for (const cJSON *part = parts->child; part != NULL; part = part->next) {
+        const char *shown = cJSON_GetStringValue(pl_json_get(part, "text"));
+
+        pl_buf_append_format(&text, pl_json_get(part, "match") != NULL ? "[%s]" : "%s",
+                             shown != NULL ? shown : "");
+    }
+    pl_buf_append_byte(row, ':');
+    pl_json_write_string(row, pl_buf_view(&text));
+    row->failed |= text.failed;
+    pl_buf_deinit(&text);
+}
+
+/* Each snippet of a hit becomes a column of text. They are the last member of their row. */
+static int add_hit(struct pl_grid *grid, struct pl_bytes hit)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_buf row = { 0 };
+    struct pl_bytes json = pl_json_member_find(hit, "snippets", &arena), name = pl_str(",\"snippets\":");
+    cJSON *snippets = cJSON_ParseWithLength(json.data, json.len);
+    int rc;
+
+    if (cJSON_IsObject(snippets) && json.data > hit.data + name.len) {
+        pl_buf_append(&row, hit.data, (size_t)(json.data - hit.data) - name.len);
+        for (const cJSON *parts = snippets->child; parts != NULL; parts = parts->next)
+            add_snippet(&row, parts);
+        pl_buf_append_byte(&row, '}');
+    }
+    rc = pl_grid_add_row(grid, row.len > 0 && !row.failed ? pl_buf_view(&row) : hit, NULL);
+    cJSON_Delete(snippets);
+    pl_buf_deinit(&row);
+    pl_arena_deinit(&arena);
+    return rc;
+}
+
+static int add_row(struct pl_shell_reply *reply, struct pl_bytes row)
+{
+    return reply->verb == &pl_verbs[PL_VERB_SEARCH] ? add_hit(&reply->grid, row)
+                                                    : pl_grid_add_row(&reply->grid, row, NULL);
+}
+
 static void take_for_person(struct pl_shell_reply *reply, const struct pl_reply_line *line)
 {
     switch (line->kind) {
@@ -82,7 +132,7 @@ static void take_for_person(struct pl_shell_reply *reply, const struct pl_reply_
         pl_text_print(reply->out, true, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
         break;
     case PL_REPLY_ROW:
-        if (pl_grid_add_row(&reply->grid, line->text, NULL) != 0)
+        if (add_row(reply, line->text) != 0)
             print_line(line->text, reply->out);
         break;
     case PL_REPLY_END:

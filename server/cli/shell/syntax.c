@@ -34,6 +34,7 @@ static const char *clause_words(const struct pl_clause *clause)
     case PL_TAKES_ELSE:
     case PL_TAKES_RETURNS:
     case PL_TAKES_CAPACITY:
+    case PL_TAKES_MATCH:
         return clause->grammar + strlen(clause->word) + 1;
     default:
         return "";

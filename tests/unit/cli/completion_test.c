@@ -81,6 +81,14 @@ static void json_begins_with_a_brace(void)
     check("SCAN Users AFTER ", "", "{\"", "{\"");
 }
 
+static void a_text_search_has_its_own_clauses(void)
+{
+    check("SEARCH Messages/ByText \"a\" M", "M", "MATCH", "MATCH");
+    check("SEARCH Messages/ByText \"a\" MATCH ", "", "A", "ANY ALL");
+    check("SEARCH Messages/ByText \"a\" SNIPPETS Ch", "Ch", "ChatID", "ChatID");
+    check("SEARCH Messages/ByText \"a\" AFTER ", "", "", "");
+}
+
 static void json_has_the_members_that_are_missing(void)
 {
     check("GET Messages {\"", "", "", "ChatID MsgID");
@@ -138,6 +146,7 @@ int main(void)
     RUN(a_statement_begins_with_a_verb);
     RUN(a_verb_is_followed_by_what_it_takes);
     RUN(json_begins_with_a_brace);
+    RUN(a_text_search_has_its_own_clauses);
     RUN(json_has_the_members_that_are_missing);
     RUN(clauses_follow_and_none_comes_twice);
     RUN(clauses_have_their_own_words);
