@@ -49,6 +49,9 @@ export const isBusy = (table) => table.state !== "active" || table.ttl_state?.st
 /** @param {string | string[] | undefined} written as in a definition: `"Name:S"`, or a list of those @returns {Key[]} */
 export const parseKeys = (written) => [written ?? []].flat().map((key) => ({ name: key.slice(0, -2), type: key.slice(-1) }));
 
+/** Text and vector indexes are read only by SEARCH. @param {Record<string, any>} index */
+export const isSearched = (index) => Boolean(index.text || index.vector);
+
 /** The key attributes of a table, or of one of its indexes. @param {Description} table @param {string} [index] */
 export function keysOf(table, index) {
   const source = index ? attribute(table.indexes ?? {}, index) : table;

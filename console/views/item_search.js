@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // The fields that describe a query or a scan.
-import { keysOf } from "../lib/catalog.js";
+import { isSearched, keysOf } from "../lib/catalog.js";
 import { fill, h, uniqueId } from "../lib/dom.js";
 import { FieldError, button, checkbox, choice, field, input, segments, select } from "../lib/forms.js";
 import { TESTS, asLine } from "../lib/requests.js";
@@ -133,7 +133,7 @@ export function searchFields(table, first, actions) {
   const seen = new Map(), paths = new Map();
   const names = h("datalist", { id: uniqueId() }), keys = h("div", { class: "key-rows" }), filters = h("div", { class: "stack" });
   const verb = segments("Kind of read", { SCAN: "Scan", QUERY: "Query" }, first.verb, drawKeys);
-  const source = select({ "": "The table", ...Object.fromEntries(Object.keys(table.indexes ?? {}).filter((name) => !table.indexes[name].vector).map((name) => [`/${name}`, `Index ${name}`])) },
+  const source = select({ "": "The table", ...Object.fromEntries(Object.keys(table.indexes ?? {}).filter((name) => !isSearched(table.indexes[name])).map((name) => [`/${name}`, `Index ${name}`])) },
     first.index ? `/${first.index}` : "", { "aria-label": "Table or index", onchange: drawKeys });
   const descending = checkbox(first.descending), consistent = checkbox(first.consistent);
   const descendingChoice = choice("Descending", descending), consistentChoice = choice("Consistent", consistent);

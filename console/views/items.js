@@ -34,6 +34,8 @@ const importExport = () => importLater("views/item_export.js");
 const importDeletion = () => importLater("views/item_deletion.js");
 /** @returns {Promise<typeof import("./item_nearest.js")>} */
 const importNearest = () => importLater("views/item_nearest.js");
+/** @returns {Promise<typeof import("./item_text_search.js")>} */
+const importTextSearch = () => importLater("views/item_text_search.js");
 
 /** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
 function fromAddress(table, query) {
@@ -235,10 +237,14 @@ function showItems(table, { query, signal }) {
     });
     if (refusal) blame(search.suspects())(refusal);
   });
+  const textSearch = h("div", { hidden: true });
+  if (Object.values(table.indexes ?? {}).some((index) => index.text)) {
+    importTextSearch().then(({ textSearchCard }) => textSearch.replaceWith(textSearchCard(table, edit, signal)), showError);
+  }
   refresh().then(() => void (start.item && !signal.aborted && edit(start.item)));
   return [
     heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit({}), { denied })),
-    h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,
+    textSearch, h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,
   ];
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The structure of one table, at `#/tables/NAME`.
 import { denial } from "../lib/api.js";
-import { describe, isBusy, keyLabel, moduleOf, withTable } from "../lib/catalog.js";
+import { describe, isBusy, isSearched, keyLabel, moduleOf, withTable } from "../lib/catalog.js";
 import { badge, card, dataTable, facts, fill, h, heading } from "../lib/dom.js";
 import { bytes, count, plural, time } from "../lib/format.js";
 import { button } from "../lib/forms.js";
@@ -47,13 +47,14 @@ function overview(table) {
 function indexTable(table, denied, after) {
   const projection = (/** @type {any} */ project) =>
     Array.isArray(project) ? h("code", {}, project.join(", ")) : project.$function ? "a Lua function's result" : project.replace("_", " ");
+  const kind = (/** @type {Record<string, any>} */ { text, vector, dimensions, partition_key }) =>
+    text ? `text (${Object.keys(text).join(", ")})` : vector ? `vector (${vector}, ${dimensions})` : partition_key ? "global" : "local";
   const rows = Object.entries(table.indexes ?? {}).map(([name, index]) => {
     const state = table.index_state[name];
     return [
-      h("a", { href: address(["items", table.table], { index: index.vector ? "" : name }) }, name),
-      index.vector ? `vector (${index.vector}, ${index.dimensions})` : index.partition_key ? "global" : "local",
-      keyLabel(index.vector ? index.partition_key : index.partition_key ?? table.partition_key), keyLabel(index.sort_key), projection(index.project),
-      count(state.items), bytes(state.size_bytes),
+      h("a", { href: address(["items", table.table], { index: isSearched(index) ? "" : name }) }, name), kind(index),
+      keyLabel(isSearched(index) ? index.partition_key : index.partition_key ?? table.partition_key), keyLabel(index.sort_key),
+      ...index.text ? ["nothing", "", ""] : [projection(index.project), count(state.items), bytes(state.size_bytes)],
       state.state === "active" ? badge("active", "good") : [badge(state.state, "warn"), " ", progress(table, state)],
       button("Remove", () => after(removeIndex(table, name)), { kind: "quiet", denied, name: `Remove ${name}` }),
     ];

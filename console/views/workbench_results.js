@@ -38,7 +38,7 @@ async function confirmed(text) {
 export async function runLine(text, signal, after = "") {
   if (!(await confirmed(text))) throw new Error("This request was not sent.");
   const reply = await line(text + after, { signal });
-  const hasMore = /^(QUERY|SCAN|DEADLETTERS) /.test(text) && reply.result?.next && !/ AFTER\s*\{/.test(text);
+  const hasMore = /^(QUERY|SCAN|SEARCH|DEADLETTERS) /.test(text) && reply.result?.next && !/ AFTER\s*[{"]/.test(text);
   return { ...reply, next: hasMore ? () => runLine(text, signal, ` AFTER ${toJson(reply.result.next)}`) : undefined };
 }
 

@@ -4,6 +4,7 @@ import "./tables.js";
 import "./items.js";
 import "./grid.js";
 import "./searches.js";
+import "./text_search.js";
 import "./conflicts.js";
 import "./deletion.js";
 import "./workbench.js";
