@@ -93,13 +93,12 @@ describe("the blog", function()
     assert.are.equal("C", listed("articles", { tag = moon }))
   end)
 
-  it("finds a word in any letter case, also in an article with more words than the index takes", function()
-    local words = { ("(Über%s),"):format(unique) }
-    for i = 2, 1100 do words[i] = "w" .. i end
-    call("publish", { user = ada, title = "Long", body = table.concat(words, " ") })
-    assert.are.equal("Long", listed("search", { word = "üBER" .. unique }))
-    assert.are.equal("", listed("search", { word = unique }))
-    refused("search for one word", db:call("search", { word = "two words" }))
+  it("finds the articles with a word, and first the one that has it in its title", function()
+    local word = "Über" .. unique
+    call("publish", { user = ada, title = word, body = "Text." })
+    call("publish", { user = bob, title = "Other", body = ("(%s),"):format(word) })
+    assert.are.equal(word .. " | Other", listed("search", { text = "uBER" .. unique .. " ", limit = 1 }))
+    assert.are.equal("", listed("search", { text = unique .. " " }))
   end)
 
   it("counts each user's favourite once", function()

@@ -1,9 +1,6 @@
---- Articles, and their lists: the front page, and by author, tag or word.
+--- Articles, and their lists: the front page, and by author or tag, and the results of a search.
 local pages = require "lib.pages"
 local rules = require "lib.rules"
-
-local ENTRIES_MAX = 1000 -- that an item can have in one index
-local TERM_BYTES_MAX = 60
 
 --- An index with an entry for each term of an article. The entry has what a list shows, so a page takes one query.
 ---@param key string
@@ -13,7 +10,7 @@ local function listed_by(key, terms_of)
   return { partition_key = key .. ":S", sort_key = "Id:S", version = 1, project = function(article)
     local entries, seen = perilune.list(), {}
     for _, term in ipairs(terms_of(article)) do
-      if not seen[term] and #term <= TERM_BYTES_MAX and #entries < ENTRIES_MAX then
+      if not seen[term] then
         seen[term], entries[#entries + 1] = true, { [key] = term, Title = article.Title, Author = article.Author }
       end
     end
@@ -37,7 +34,7 @@ return {
     ByAuthor = { partition_key = "Author:S", sort_key = "Id:S", project = { "Title" } },
     ByPage = listed_by("Page", function() return { "front" } end),
     ByTag = listed_by("Tag", function(article) return article.Tags end),
-    ByWord = listed_by("Word", function(article) return perilune.words(article.Title .. " " .. article.Body) end),
+    ByText = { text = { Title = 3, Tags = 2, Body = 1 }, language = "english" },
   },
 
   -- The declared types are checked after this function, so it passes over a wrong one.
@@ -92,10 +89,15 @@ return {
       return pages.read(db, "Articles/ByPage", { { Page = "front" } }, args)
     end },
 
-    search = { args = { word = "S", limit = pages.LIMIT, before = "S?" }, run = function(db, args)
-      local words = perilune.words(args.word)
-      if #words ~= 1 then perilune.refuse "search for one word" end
-      return pages.read(db, "Articles/ByWord", { { Word = words[1] } }, args)
+    search = { args = { text = "S", limit = pages.LIMIT, before = "S?" }, run = function(db, args)
+      -- With `unvalidated`, it also answers while a migration changes the texts.
+      local hits, cursor = db:search("Articles/ByText", args.text, { limit = args.limit or 20, after = args.before,
+        project = "Id, Title, Author", snippets = { "Body" }, unvalidated = true })
+      local items = perilune.list()
+      for i, hit in ipairs(hits) do
+        items[i] = { Id = hit.item.Id, Title = hit.item.Title, Author = hit.item.Author, Snippet = hit.snippets.Body }
+      end
+      return { items = items, next = cursor }
     end },
   },
 }

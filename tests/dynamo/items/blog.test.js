@@ -32,6 +32,6 @@ describe("the tables of examples/blog", () => {
     await db.invalid("PutItem", { TableName, Item }, message);
     await db.invalid("BatchWriteItem", { RequestItems: { Articles: [{ PutRequest: { Item } }] } }, message);
     await assert.rejects(db.ask("TransactWriteItems", { TransactItems: [{ Put: { TableName, Item } }] }), /ValidationError/);
-    await db.invalid("ExecuteStatement", { Statement: "CALL search({'word': 1})" }, "the argument word of search must be a string (S), but it is a number (N)");
+    await db.invalid("ExecuteStatement", { Statement: "CALL search({'text': 1})" }, "the argument text of search must be a string (S), but it is a number (N)");
   });
 });

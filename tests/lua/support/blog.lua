@@ -64,15 +64,17 @@ local function call_everything(db, round)
   local at, user = ARTICLES - round * 37 % (ARTICLES // 4), "reader" .. round
   for _, list in ipairs {
     { "articles", {} }, { "articles", { tag = "all" } }, { "articles", { tag = "t1" } },
-    { "articles", { author = "u2" } }, { "search", { word = "common" } }, { "feed", { user = "u0" } },
+    { "articles", { author = "u2" } }, { "feed", { user = "u0" } },
   } do
     list[2].before, list[2].limit = id(at), 5
     local items = call(list[1], list[2]).items
     assert.are.equal(5, #items, list[1])
     for _, item in ipairs(items) do
-      assert.are.same({ "Title!", list[2].tag, list[2].word }, { item.Title, item.Tag, item.Word })
+      assert.are.same({ "Title!", list[2].tag }, { item.Title, item.Tag })
     end
   end
+  local found = call("search", { text = "common w" .. at .. " ", limit = 5 }).items
+  assert.are.same({ 5, id(at), "Title!" }, { #found, found[1].Id, found[1].Title })
   call("register", { name = user, mail = user .. "@example.org" })
   call("favourite", { user = user, id = id(at) })
   call("comment", { user = user, id = id(1), text = "No." })
