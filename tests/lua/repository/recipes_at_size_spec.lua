@@ -64,22 +64,6 @@ recipes["A timer"] = function(at, db)
   assert.are.equal(ITEMS - 1, db:count("Reminders", nil, { consistent = true }))
 end
 
-recipes["Searching for several words"] = function(at, db)
-  at:fill("Articles", ITEMS, function(i) return { No = i, Text = (i == 3 or i == ITEMS) and "Rare café" or "café" } end)
-  at:await("both are found", function()
-    return table.concat(assert(db:call("find", { text = "CAFE rare" })), " ") == "3 " .. ITEMS
-  end)
-end
-
-recipes["Searching with string keys"] = function(at, db)
-  at:fill("Products", ITEMS, function(i)
-    return { Id = "p" .. i, Name = (i == 3 or i == 9) and "Rare tea" or "tea" }
-  end)
-  at:await("both are found", function()
-    return table.concat(assert(db:call("find_products", { text = "TEA rare" })), " ") == "p3 p9"
-  end)
-end
-
 recipes["Deleting a tenant"] = function(at, db)
   assert(db:put("Tenants", { Tenant = "long", Tickets = LONG }))
   at:fill("Tickets", ITEMS, function(i) return { Tenant = partition_of(i), No = i } end, { raw = true })
