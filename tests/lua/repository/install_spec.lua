@@ -42,9 +42,10 @@ local function opens_a_database(place, interpreter)
   assert.are.equal("Sweep\n", run(([[LUA_CPATH='%s/lib/lua/5.4/?.so' %s -e '
     local perilune = require "perilune"
     local db = assert(perilune.open { path = "embedded" })
-    assert(db:create_table { table = "Tasks", partition_key = "Id:S" })
+    assert(db:create_table { table = "Tasks", partition_key = "Id:S",
+      indexes = { ByText = { text = { "Title" }, language = "english" } } })
     assert(db:put("Tasks", { Id = "a", Title = "Sweep" }))
-    print(db:get("Tasks", { Id = "a" }).Title)
+    print(db:search("Tasks/ByText", "sweeping")[1].item.Title)
     db:close()']]):format(place, interpreter)))
   assert(lfs.attributes(place .. "/share/lua/5.4/perilune/meta.lua", "mode"))
 end

@@ -109,6 +109,15 @@ describe("the Debian package #long", function()
     assert.are.equal('{"count":0}\n', ask("-c", "TABLES"))
   end)
 
+  it_on_machine("finds a word by its stem", function()
+    dpkg "--install new.deb"
+    assert.is_truthy(run("dpkg-deb -f new.deb Depends"):find("libstemmer0d", 1, true))
+    local found = ask(
+      "-c", 'CREATE Notes {"partition_key":"Id:N","indexes":{"ByText":{"text":["Body"],"language":"english"}}}',
+      "-c", 'PUT Notes {"Id":1,"Body":"running"}', "-c", 'SEARCH Notes/ByText "runs"')
+    assert.is_truthy(found:find('"Body":"running"', 1, true), found)
+  end)
+
   it_on_machine("reloads its modules as the unit says, with the programs that every Debian has", function()
     dpkg "--install new.deb"
     on_machine "rm -f /bin/kill /usr/bin/kill"

@@ -96,10 +96,11 @@ describe("LuaRocks #long", function()
       :format(VERSION, with_named_packages_only(), folder, luarocks("5.4", "fetched"), ENGINE))
     local program = [[
       local embedded = assert(perilune.open "embedded")
-      assert(embedded:create_table { table = "Notes", partition_key = "Id:S" })
+      assert(embedded:create_table { table = "Notes", partition_key = "Id:S",
+        indexes = { ByText = { text = { "Tags" }, language = "english" } } })
       assert(db:put("Notes", { Id = "a", Tags = perilune.set { "x" }, Nothing = perilune.null }))
       assert(embedded:put("Notes", db:get("Notes", { Id = "a" })))
-      print(perilune.json.encode(embedded:get("Notes", { Id = "a" })))]]
+      print(perilune.json.encode(embedded:search("Notes/ByText", "x")[1].item))]]
     local expected = '{"Id":"a","Nothing":null,"Tags":{"$set":["x"]}}\n'
     assert.are.equal(expected, prints("5.4", "fetched", program))
     run("rm -r embedded && " .. luarocks("5.4", "fetched") .. "remove perilune-client")
