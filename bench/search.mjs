@@ -122,17 +122,16 @@ async function startRival() {
 
 // --- Perilune's server ---
 
-/** One request at a time. It resolves with the rows, and fails with an error's line. @param {number} port */
+/** One request at a time. It resolves with the last line of the reply, and fails with an error. @param {number} port */
 function lineClient(port) {
   const socket = connect(port, "127.0.0.1").setNoDelay(true), lines = createInterface({ input: socket })[Symbol.asyncIterator]();
   /** @param {string} request */
   async function ask(request) {
     socket.write(`${request}\n`);
-    for (const found = []; ;) {
+    for (;;) {
       const { value: line = "ERR the connection is closed" } = await lines.next();
       if (line.startsWith("ERR")) throw new Error(line);
-      if (!line.startsWith("ROW")) return found;
-      found.push(line);
+      if (!line.startsWith("ROW")) return String(line);
     }
   }
   return { ask, close: () => socket.destroy() };
@@ -172,7 +171,7 @@ async function startFilled(count, tenants) {
       searcher.ask(`SEARCH Texts/ByText ${JSON.stringify(text)} ${tenants ? `WHERE Org = ${tenant} ` : ""}MATCH ${match.toUpperCase()} SELECT Id`),
     get: () => other.ask(`GET Texts ${JSON.stringify(keyOf(below(count)))}`),
     put: () => other.ask(`PUT Texts ${JSON.stringify(itemOf(below(count), below(count)))}`),
-    megabytes: async () => Number((await (await fetch(`http://127.0.0.1:${server.http}/metrics`)).text()).match(/^perilune_text_bytes\S* (\S+)/m)?.[1]) / 1e6,
+    megabytes: async () => Number((await other.ask("STATS")).match(/"text_bytes":(\d+)/)?.[1]) / 1e6,
     stop: () => (searcher.close(), other.close(), server.stop()),
   };
 }
