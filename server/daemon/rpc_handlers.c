@@ -156,18 +156,46 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     }
 }
 
-/* The outcome makes the follower wait until it has applied the reply's entry. */
+/* The outcome makes the sender wait until it has applied the reply's entry. */
+static void answer_barrier(struct pl_request *request)
+{
+    struct pl_rpc_server *c = request->owner;
+
+    if (request->op.reply.rc != 0) {
+        pl_rpc_server_fail(c, request->number, PL_ENOTLEADER, NULL);
+    } else {
+        size_t begun = pl_rpc_server_begin_reply(c);
+
+        pl_line_write_ok(pl_rpc_server_out(c), pl_str(""), pl_str(""));
+        pl_rpc_server_try_reply(c, begun, request->number,
+                                (struct pl_rpc_reply){ .outcome = PL_OUTCOME_ALTERED });
+    }
+    pl_request_release(request);
+}
+
+static void barrier_confirmed(struct pl_operation *op)
+{
+    struct pl_request *request = pl_container_of(op, struct pl_request, op);
+
+    pl_request_end_hold(request, 0);
+    answer_barrier(request);
+}
+
 static void serve_barrier(struct pl_rpc_server *c, uint32_t number)
 {
-    size_t begun;
+    struct pl_request *request = pl_request_take(pl_rpc_server_loop(c));
 
-    if (!pl_node_has_newest_state(pl_rpc_server_loop(c)->options.node)) {
+    if (request == NULL) {
         pl_rpc_server_fail(c, number, PL_ENOTLEADER, NULL);
         return;
     }
-    begun = pl_rpc_server_begin_reply(c);
-    pl_line_write_ok(pl_rpc_server_out(c), pl_str(""), pl_str(""));
-    pl_rpc_server_try_reply(c, begun, number, (struct pl_rpc_reply){ .outcome = PL_OUTCOME_ALTERED });
+    request->owner = c;
+    request->number = number;
+    request->op.done = barrier_confirmed;
+    if (pl_router_confirm(pl_rpc_server_port(c)->router, &request->op))
+        answer_barrier(request);
+    else
+        pl_request_hold(request, 0);
 }
 
 static int serve_line(struct pl_rpc_server *c, uint32_t number, const struct pl_rpc_request *asked,

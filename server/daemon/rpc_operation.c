@@ -162,8 +162,10 @@ static void poll_done(struct pl_operation *op)
 
 static void look_at_poll(struct pl_rpc_session *session, bool must_end)
 {
-    if (must_end)
-        pl_region_poll_end(pl_container_of(session, struct held_poll, session)->poll);
+    struct held_poll *held = pl_container_of(session, struct held_poll, session);
+
+    if (must_end && held->poll != NULL)
+        pl_region_poll_end(held->poll);
 }
 
 static void run_region_read(struct pl_request *request)
@@ -180,8 +182,7 @@ static void run_region_read(struct pl_request *request)
     op->done = poll_done;
     held->session.look = look_at_poll;
     held->request = request;
-    held->poll = pl_region_poll_run(pl_rpc_server_port(request->owner), op);
-    if (held->poll == NULL)
+    if (pl_region_poll_run(pl_rpc_server_port(request->owner), op, &held->poll))
         poll_done(op);
 }
 

@@ -194,8 +194,8 @@ struct pl_asked {
             shows_duplicate; /* PUT, UPDATE, CALL: the sender wants `reply.duplicate`. Older nodes ignore it */
     };
     /* Reads that are sent to another group. The first two apply to consistent reads in any case. */
-    bool needs_lease;     /* only the leader may answer */
-    bool waits_for_locks; /* on its item or partition key; this implies the lease */
+    bool needs_leader;    /* only the leader may answer, after a confirmation by a majority */
+    bool waits_for_locks; /* on its item or partition key; this implies `needs_leader` */
     bool is_free;         /* it is neither throttled nor charged */
     bool wants_metrics;   /* DESCRIBE: `reply.text` gets those of its run (node/router/metrics_sum.h) */
 
@@ -463,7 +463,7 @@ struct pl_operation {
     pl_reply_record_fn record;
     pl_done_fn done; /* may be NULL when the caller runs the operation inline */
     void *owner;     /* a connection's request, a Lua call */
-    /** With this, a cold operation may be set aside (node/router/cold_queue.h). It must call pl_router_run() again, and handle its result. */
+    /** With this, an operation may be set aside (node/router/cold_queue.h). It must call pl_router_run() again, and handle its result. */
     void (*resume)(struct pl_operation *op);
     struct pl_operation_sequence *sequence; /* may be NULL */
     const atomic_bool *is_abandoned; /* once this is true, a SEARCH ends with PL_ECLOSED; may be NULL */

@@ -68,7 +68,7 @@ static enum pl_operation_name name_of(enum pl_region_kind kind)
 int pl_region_request_write(const struct pl_region_request *request, struct pl_operation *op)
 {
     op->name = name_of(request->kind);
-    op->asked.needs_lease = op->name == PL_OP_REGION_READ;
+    op->asked.needs_leader = op->name == PL_OP_REGION_READ;
     op->asked.table_name = pl_arena_copy(&op->arena, request->table);
     op->asked.region.partition = op->name == PL_OP_REGION_ALTER ? 0 : request->partition;
     pl_wire_put_fields(&op->bytes, &request_layout, op->name, request, NULL);

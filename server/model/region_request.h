@@ -17,7 +17,7 @@
  * is not its incarnation, or `other` is unknown or removed. STATUS and the kinds for the catalog do not look at these two.
  */
 enum pl_region_kind {
-    /* Reads of `partition`, under the lease. */
+    /* Reads of `partition`, at its leader. */
     PL_REGION_STATUS, /* also of a local table */
     PL_REGION_PULL, /* the versions of `arc` that changed after `after`, except those that came from `other` */
     PL_REGION_SCAN,   /* digests of the items, from `start` on */

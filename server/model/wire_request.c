@@ -248,7 +248,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.run.epochs), PL_WIRE_BYTES },
     { MEMBER(asked.run.first), .max = UINT16_MAX },
     { MEMBER(asked.walk.read_bytes), .max = UINT32_MAX },
-    { MEMBER(asked.needs_lease), .max = 1 },
+    { MEMBER(asked.needs_leader), .max = 1 },
     { MEMBER(asked.waits_for_locks), .max = 1 },
     { MEMBER(asked.wants_metrics), .max = 1, .operations = OP(DESCRIBE) },
     { MEMBER(asked.dead_letter), PL_WIRE_BYTES, .operations = PL_WIRE_DEAD_LETTERS },

@@ -33,7 +33,7 @@ void pl_node_learn_commit(struct pl_node *node, uint16_t group, uint64_t term, u
 bool pl_node_has_newest_state(struct pl_node *node)
 {
     struct pl_host *host = pl_host_hold(node);
-    bool is_newest = host != NULL && pl_replica_is_newest(host->replica);
+    bool is_newest = host != NULL && pl_lead_is_sole(host->replica->lead);
 
     pl_host_release(host);
     return is_newest;

@@ -231,7 +231,7 @@ static void add_group(struct exposition *e, struct pl_host *host)
     add_label(e, "group", pl_str(name));
     add_values(e, pl_metrics_of_replica(e->node, replica));
     pl_histogram_write(&syncs, syncs_name, &e->labels, &e->sync_samples);
-    if (replica->lease == NULL || pl_role_lead_term(replica->role) != 0)
+    if (replica->lead == NULL || pl_role_lead_term(replica->role) != 0)
         add_owned(e, host);
     e->labels.len = 0;
 }

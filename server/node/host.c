@@ -53,7 +53,7 @@ static void shard_invalidated(void *state)
 /* A further group learns of a RELOAD from the catalog, and loads the modules only afterwards. */
 static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
 {
-    bool leads = pl_lease_term(pl_shard_lease(shard)) != 0;
+    bool leads = pl_lead_term(pl_shard_lead(shard)) != 0;
 
     pl_triggers_await_modules(host->triggers, !pl_shard_has_modules(shard));
     if (leads && pl_triggers_are_defined(host->triggers))

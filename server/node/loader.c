@@ -236,7 +236,7 @@ static void start_member(struct pl_loader *loader, struct pl_shard *shard)
 
 int pl_loader_start(struct pl_loader *loader, struct pl_shard *shard, struct pl_reason *why)
 {
-    if (pl_shard_lease(shard) == NULL) {
+    if (pl_shard_lead(shard) == NULL) {
         pl_shard_begin_with_base(shard);
         return loader->scripts.script == NULL ? start_without_modules(shard, why)
                                               : start_alone(loader, shard, why);

@@ -166,15 +166,7 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
 
 /* ---- a replica ---------------------------------------------------------------------------------------- */
 
-static double lease_left_ms(const struct pl_node *node, uint64_t until_ns)
-{
-    uint64_t now_ns = pl_clock_monotonic_ns(&node->options.clock);
-    uint64_t left_ms = until_ns > now_ns ? (until_ns - now_ns) / 1000000 : 0;
-
-    return until_ns == UINT64_MAX ? INFINITY : (double)left_ms;
-}
-
-static struct pl_metric_values of_shard(const struct pl_node *node, const struct pl_shard_stats *shard)
+static struct pl_metric_values of_shard(const struct pl_shard_stats *shard)
 {
     const struct pl_cross_group_stats *across = &shard->cross_group;
 
@@ -203,7 +195,6 @@ static struct pl_metric_values of_shard(const struct pl_node *node, const struct
         [PL_METRIC_META_term] = (double)shard->term,
         [PL_METRIC_META_applied_entry] = (double)shard->applied_entry,
         [PL_METRIC_SUM_lag_entries] = (double)(shard->last_entry - shard->applied_entry),
-        [PL_METRIC_META_lease_ms] = lease_left_ms(node, shard->lease_ns),
         [PL_METRIC_SUM_log_kept_bytes] = (double)(shard->journal_end - shard->journal_start),
         [PL_METRIC_SUM_moves] = (double)shard->moves,
         [PL_METRIC_SUM_index_queued] = (double)across->outbox.records,
@@ -230,7 +221,7 @@ static void read_threads(struct pl_replica *replica, double *values)
     values[PL_METRIC_SUM_checkpoint_ms] = (double)times.checkpoint_ns / 1e6;
     values[PL_METRIC_SUM_backpressure_ms] = (double)times.paced_ns / 1e6;
     values[PL_METRIC_SUM_cold_requests] = (double)pl_cold_loader_count(replica->loader);
-    if (replica->lease != NULL)
+    if (replica->lead != NULL)
         values[PL_METRIC_LARGEST_lag_ms] = (double)pl_driver_behind_ms(replica->driver);
 }
 
@@ -277,7 +268,7 @@ struct pl_metric_values pl_metrics_of_replica(struct pl_node *node, struct pl_re
     struct pl_shard_stats shard = replica != NULL
                                       ? pl_driver_stats(replica->driver)
                                       : (struct pl_shard_stats){ .term = pl_role_leader(&node->role).term };
-    struct pl_metric_values values = of_shard(node, &shard);
+    struct pl_metric_values values = of_shard(&shard);
 
     if (replica != NULL) {
         values.of[PL_METRIC_META_elections] = (double)(shard.term - replica->opened_term);

@@ -72,7 +72,6 @@ struct pl_host;
     X(applied_entry, GAUGE, META, CLUSTER, "Last log entry that is visible to reads.")                       \
     X(lag_entries, GAUGE, SUM, CLUSTER, "Log entries that are received but not applied.")                    \
     X(lag_ms, GAUGE, LARGEST, CLUSTER, "Time that the oldest of those entries has waited.")                  \
-    X(lease_ms, GAUGE, META, CLUSTER, "Remaining time of the leader's lease.")                               \
     X(log_kept_bytes, GAUGE, SUM, CLUSTER, "Journal that is kept for restarts and lagging nodes.")           \
     X(copies_under_way, GAUGE, NODE, CLUSTER, "Nodes that are copying the data.")                            \
     X(clock_in_doubt, FLAG, NODE, SERVER, "1 while expiry and trimming are paused because of the clock.")    \
@@ -192,7 +191,7 @@ static inline bool pl_metric_is_of_replica(const struct pl_metric *metric)
 /** The values of a role or a chore, ended by NULL. NULL for other kinds. */
 const char *const *pl_metric_words(const struct pl_metric *metric);
 
-/** By index. NaN: the node has no such metric, or cannot read it now. A lease without an end is infinite. */
+/** By index. NaN: the node has no such metric, or cannot read it now. */
 struct pl_metric_values {
     double of[PL_METRIC_TOTAL];
 };

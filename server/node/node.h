@@ -142,7 +142,7 @@ struct pl_role *pl_node_role_in(struct pl_node *node, uint16_t group);
 /** As long as the node is open. */
 struct pl_routing_table *pl_node_routing(struct pl_node *node);
 
-/** See pl_replica_is_newest(). */
+/** True if that is certain without a confirmation: on a single server, and at the sole voter of the meta group. */
 bool pl_node_has_newest_state(struct pl_node *node);
 
 /** A node in `term` knows that the log is committed up to `entry`: apply it here as soon as it is stored. Any thread. */

@@ -209,7 +209,7 @@ static void add_replicas(cJSON *json, struct pl_node *node)
     for (uint32_t i = 0; i < count; i++) {
         const struct pl_replica *replica = hosts[i]->replica;
 
-        if (replica->lease == NULL || pl_role_lead_term(replica->role) != 0)
+        if (replica->lead == NULL || pl_role_lead_term(replica->role) != 0)
             add_group(json, hosts[i]);
         if (hosts[i]->group == PL_META_GROUP)
             pl_tasks_report_jobs(hosts[i]->tasks, json);

@@ -362,7 +362,10 @@ int pl_node_ask_planner(struct pl_node *node, struct pl_ring_request *request, s
 
     if (host == NULL)
         return PL_ENOTLEADER;
-    rc = pl_driver_call(host->replica->driver, ask_shard, &question);
+    /* A refusal, or a look at the ring, has no entry in the log. */
+    rc = pl_replica_confirm_lead(host->replica);
+    if (rc == 0)
+        rc = pl_driver_call(host->replica->driver, ask_shard, &question);
     pl_host_release(host);
     return pl_reason_set(why, rc, "%s", question.step.text.text);
 }

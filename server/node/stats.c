@@ -29,7 +29,6 @@ static void merge(struct pl_metric_values *all, struct pl_metric_values replica,
     }
 }
 
-/* JSON has no infinity, so a lease without an end is -1. */
 static void add_metric(cJSON *json, const struct pl_metric *metric, double value)
 {
     if (isnan(value))
@@ -39,7 +38,7 @@ static void add_metric(cJSON *json, const struct pl_metric *metric, double value
     else if (metric->kind == PL_METRIC_FLAG)
         pl_json_add_bool(json, metric->field, value != 0);
     else
-        pl_json_add_number(json, metric->field, isinf(value) ? -1 : value);
+        pl_json_add_number(json, metric->field, value);
 }
 
 static void add_metrics(cJSON *json, struct pl_node *node)

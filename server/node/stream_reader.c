@@ -164,13 +164,19 @@ static int begin(struct pl_stream_reader *reader, const struct pl_stream_reader_
     return rc;
 }
 
-/* ---- on a follower that lags ------------------------------------------------------------------------ */
+/* ---- on a replica that may lag ---------------------------------------------------------------------- */
 
-/* True if a follower has applied all that was committed at `since_ns`. */
+/*
+ * True if the replica has applied all that was committed at `since_ns`. A leader knows that once a majority has answered a later
+ * heartbeat. Its clock only puts the two in order, so a pause does no harm.
+ */
 static bool has_caught_up(struct pl_replica *replica, uint64_t since_ns)
 {
-    return pl_driver_stats(replica->driver).current_ns > since_ns + TRANSIT_MS * PL_MS_NS &&
-           pl_role_has_own_writes(replica->role);
+    struct pl_shard_stats stats = pl_driver_stats(replica->driver);
+
+    if (stats.leads)
+        return stats.confirmed_ns > since_ns + PL_MS_NS;
+    return stats.current_ns > since_ns + TRANSIT_MS * PL_MS_NS && pl_role_has_own_writes(replica->role);
 }
 
 /* Could a newer state give another result? */
@@ -213,7 +219,7 @@ static int try_again(struct pl_stream_reader *reader)
 {
     struct pending *pending = reader->pending;
     bool caught_up =
-        pl_replica_is_newest(reader->replica) || has_caught_up(reader->replica, pending->since_ns);
+        pl_lead_is_sole(reader->replica->lead) || has_caught_up(reader->replica, pending->since_ns);
     int rc;
 
     pending->why.text[0] = '\0';
@@ -239,7 +245,7 @@ int pl_stream_reader_open(struct pl_attachment *attachment, const struct pl_stre
 {
     struct pl_replica *replica = pl_attachment_replica(attachment);
     struct pl_stream_reader *reader = replica == NULL ? NULL : calloc(1, sizeof *reader);
-    bool newest = replica != NULL && pl_replica_is_newest(replica);
+    bool newest = replica != NULL && pl_lead_is_sole(replica->lead);
     int rc;
 
     if (reader == NULL)

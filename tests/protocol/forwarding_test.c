@@ -753,17 +753,17 @@ static void a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_en
     end(&s);
 }
 
-/* Answers the next request, an operation, with success. Returns whether it was to be read under the lease. */
+/* Answers the next request, an operation, with success. Returns whether it was to be read at the leader. */
 static bool answer_read(int leader, uint64_t watermark, uint64_t entry)
 {
     struct pl_rpc_request request;
     uint32_t number = hear_request(leader, "", &request);
     struct pl_operation op;
     struct pl_buf reply = { 0 };
-    bool needs_lease;
+    bool needs_leader;
 
     pl_operation_init(&op, PL_OP_GET);
-    needs_lease = pl_wire_read_request(request.body, &op, NULL) == 0 && op.asked.needs_lease;
+    needs_leader = pl_wire_read_request(request.body, &op, NULL) == 0 && op.asked.needs_leader;
     pl_wire_write_reply(&op, &reply);
     if (request.watermark == watermark)
         say_reply_bytes(leader, number,
@@ -771,10 +771,10 @@ static bool answer_read(int leader, uint64_t watermark, uint64_t entry)
                         pl_buf_view(&reply));
     pl_buf_deinit(&reply);
     pl_operation_deinit(&op);
-    return needs_lease;
+    return needs_leader;
 }
 
-static void the_first_read_after_a_start_needs_the_lease_and_sets_the_watermark(void)
+static void the_first_read_after_a_start_needs_the_leader_and_sets_the_watermark(void)
 {
     struct scene s;
 
@@ -918,7 +918,7 @@ int main(void)
     RUN(a_reply_that_is_none_ends_the_link_and_the_next_one_works);
     RUN(a_call_travels_with_what_its_answer_needs_of_this_node);
     RUN(without_a_leader_calls_and_health_checks_are_unavailable);
-    RUN(the_first_read_after_a_start_needs_the_lease_and_sets_the_watermark);
+    RUN(the_first_read_after_a_start_needs_the_leader_and_sets_the_watermark);
     RUN(a_reply_that_cannot_be_read_is_an_error_and_later_reads_carry_its_entry);
     RUN(a_named_request_fails_only_at_a_node_that_lacks_the_name);
     RUN(problems_gives_up_on_a_node_that_is_alive_and_never_answers);

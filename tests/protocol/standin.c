@@ -295,6 +295,13 @@ void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op
     (void)op;
 }
 
+bool pl_router_confirm(struct pl_router *router, struct pl_operation *op)
+{
+    (void)router;
+    (void)op;
+    return true;
+}
+
 void pl_router_refuse_cold(struct pl_operation *op)
 {
     (void)op;

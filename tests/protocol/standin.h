@@ -11,7 +11,7 @@
  * node/replica/attachment.h, node/stream_reader.h and node/router/router.h). It remembers items by their attribute `id` for one loop, holds
  * writes back for as long as a test wants, and counts what it is asked. The table "Big" gives
  * STANDIN_BIG_ROWS rows of about a kilobyte to every SCAN, "Huge" more than a frame holds, and "Pages" one row a page, seven
- * times. "Elsewhere" is led by another node, and the lease for "Lapsing" ends after its first row. Every table
+ * times. "Elsewhere" is led by another node, and the lead for "Lapsing" ends after its first row. Every table
  * has the same stream: `records` numbered from 1, {"n":1} and so on, a kilobyte each in the table "Big".
  */
 enum { STANDIN_ITEMS_MAX = 4096, STANDIN_BIG_ROWS = 1000, STANDIN_PAGES = 7 };

@@ -3,7 +3,8 @@ set(server ${CMAKE_SOURCE_DIR}/server)
 set(planted ${CMAKE_BINARY_DIR}/tests/mutants)
 
 set(engine ${server}/storage/raft/consensus.c ${server}/storage/raft/consensus_status.c ${server}/storage/raft/election.c
-           ${server}/storage/raft/fork.c ${server}/storage/raft/outline.c ${server}/storage/raft/quorum.c)
+           ${server}/storage/raft/fork.c ${server}/storage/raft/outline.c ${server}/storage/raft/quorum.c
+           ${server}/storage/raft/ticket.c)
 
 set(cluster consensus_test.c cluster.c rules.c ${server}/base/bytes.c ${server}/base/clock.c ${server}/base/error.c)
 add_library(consensus_cluster OBJECT ${cluster})
@@ -37,7 +38,7 @@ pl_consensus_mutant(change_too_early consensus)
 pl_consensus_mutant(only_newest_members_stand election)
 pl_consensus_mutant(vote_after_start consensus)
 pl_consensus_mutant(no_quorum_check consensus)
-pl_consensus_mutant(lease_after_handover consensus)
+pl_consensus_mutant(ticket_of_last_message ticket)
 pl_consensus_mutant(answers_bring_messages consensus)
 pl_consensus_mutant(committed_members_count consensus)
 pl_consensus_mutant(held_entries_count consensus)
@@ -92,6 +93,12 @@ foreach(name follower_told_early reader_releases_early keyless_write_unseen star
   pl_must_fail(${name} ${name} --uneven 2000 1)
 endforeach()
 
+# A leader that was paused with its clocks answers without a confirmation.
+foreach(name read watermark absence transaction condition prepare inquiry barrier)
+  pl_mutant_program(${name}_unconfirmed ring_simulator $<TARGET_OBJECTS:planted_${name}_unconfirmed>)
+  pl_must_fail(${name}_unconfirmed ${name}_unconfirmed 2000 1)
+endforeach()
+
 # Both safeguards of a consistent query. While writers wait for the query, the fault is too rare for a short search.
 pl_mutant_program(query_unguarded ring_simulator $<TARGET_OBJECTS:planted_query_misses_write_lock>
                   $<TARGET_OBJECTS:planted_query_holds_nobody>)
@@ -128,9 +135,11 @@ pl_shard_simulator_mutant(no_journal_sync)
 pl_shard_simulator_mutant(read_before_whole)
 pl_shard_simulator_mutant(vote_trimmed)
 pl_shard_simulator_mutant(cut_is_undone)
-pl_shard_simulator_mutant(reply_without_lease)
-pl_shard_simulator_mutant(lease_without_epoch)
 pl_shard_simulator_mutant(follower_starts_ahead)
+foreach(name reply_unconfirmed late_reader_shares_round)
+  pl_mutant_program(${name} shard_simulator $<TARGET_OBJECTS:planted_${name}>)
+  pl_must_fail(${name} ${name} 1000 1)
+endforeach()
 
 pl_wrapping_program(shards_late_counts shard_simulator mutant.c PL_MUTANT_LATE_COUNTS pl_shard_complete_copy pl_shard_take_copy)
 pl_must_fail(shards_late_counts shards_late_counts 1000 1)
@@ -173,7 +182,7 @@ pl_region_simulator_mutant(seen_has_parent_only)
 pl_region_simulator_mutant(restored_goes_on)
 pl_mutant(clock_floor_not_sent version_test)
 pl_mutant(writes_while_copying version_test)
-pl_region_simulator_mutant(page_from_follower)
+pl_region_simulator_mutant(pull_unconfirmed)
 pl_region_simulator_mutant(acknowledged_when_sent)
 pl_region_simulator_mutant(copying_unknown)
 pl_mutant(horizon_unchecked version_test)

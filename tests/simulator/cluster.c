@@ -260,7 +260,7 @@ static void start(struct cluster *cluster, struct node *node)
     copy_log(&node->memory, disk);
     node->applied = disk->base;
     node->digest = disk->digest;
-    node->checked_commit = 0;
+    node->checked_commit = node->read.ticket = 0;
     node->role = PL_CONSENSUS_FOLLOWER;
     node->written = node->issued = node->last_vote = node->backoff_until_ns = 0;
     node->offset_ms = chance(cluster, 100000);
@@ -299,7 +299,7 @@ static void open_cluster(struct cluster *cluster)
     for (uint16_t i = 1; i <= NODES; i++) {
         struct node *node = &cluster->nodes[i];
 
-        /* Leases must hold when nodes have different settings. */
+        /* Rule 6 must hold when nodes have different settings. */
         node->timeout_ms = (cluster->seed + i) % 11 == 0 ? 2 * ELECTION_MS : ELECTION_MS;
         node->rate = 1000 - cluster->faults.drift + chance(cluster, 2 * cluster->faults.drift + 1);
         for (uint16_t j = 1; j <= voters && (all_know || i <= voters); j++)
@@ -429,6 +429,7 @@ static void strike(struct cluster *cluster, struct node *node)
         break;
     case 1:
         node->paused_until_ms = cluster->now_ms + chance(cluster, 1500);
+        node->is_frozen = chance(cluster, 2) == 0;
         break;
     case 2:
         node->slow_until_ms = cluster->now_ms + chance(cluster, 1500);
@@ -519,6 +520,20 @@ static bool change_members(struct cluster *cluster, struct node *node, const str
     return begun;
 }
 
+/* A consistent read. In a later term the same node has applied more, so it is given up. */
+static void confirm_lead(struct cluster *cluster, struct node *node)
+{
+    uint64_t term = pl_consensus_term(node->core);
+    struct pl_consensus_step step;
+
+    if ((node->read.ticket == 0 || node->read.term != term) && chance(cluster, 20) == 0)
+        node->read = (struct read){ pl_consensus_take_ticket(node->core), term, cluster->acknowledged };
+    if (!pl_consensus_wants_round(node->core))
+        return;
+    pl_consensus_begin_round(node->core, clock_of(cluster, node), &step);
+    carry_out(cluster, node, &step, NULL);
+}
+
 static void ask_leader(struct cluster *cluster, struct node *node)
 {
     bool busy = cluster->healed || cluster->now_ms / cluster->faults.busy_ms % 2 == 0;
@@ -527,6 +542,8 @@ static void ask_leader(struct cluster *cluster, struct node *node)
         append(cluster, node);
     if (cluster->healed)
         return;
+    if (CONFIRMS_LEAD)
+        confirm_lead(cluster, node);
     if (strikes(cluster, cluster->faults.give)) {
         hand_over(cluster, node, (uint16_t)(1 + chance(cluster, NODES)));
         if (cluster->faults.cut > 0 && chance(cluster, 4) == 0)
@@ -580,6 +597,8 @@ static void pass_ms(struct cluster *cluster)
     for (uint16_t i = 1; i <= NODES; i++)
         if (runs(cluster, &cluster->nodes[i]))
             finish_writes(cluster, &cluster->nodes[i]);
+        else
+            cluster->nodes[i].lost_ms += cluster->nodes[i].is_frozen;
     deliver(cluster);
     for (uint16_t i = 1; i <= NODES; i++) {
         struct node *node = &cluster->nodes[i];
@@ -600,7 +619,7 @@ static void pass_ms(struct cluster *cluster)
         for (uint16_t i = 1; i <= NODES; i++)
             if (cluster->nodes[i].up)
                 crash(cluster, &cluster->nodes[i]);
-    check_leases(cluster);
+    check_tickets(cluster);
 }
 
 static bool are_enough(const uint16_t *voters, uint32_t count, uint32_t absent)

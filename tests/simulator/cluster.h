@@ -18,10 +18,10 @@ enum { NODES = 5, ENTRIES_MAX = 8192 };
 
 /* What is asked of the engine behind storage/raft/consensus.h. The control, libraft (libraft_core.c), can do less. */
 #ifdef PL_LIBRAFT
-enum { HAS_LEASES = false, HANDS_OVER_AT_ONCE = false, ENDS_EACH_CHANGE = false, ALWAYS_GOES_ON = false };
+enum { CONFIRMS_LEAD = false, HANDS_OVER_AT_ONCE = false, ENDS_EACH_CHANGE = false, ALWAYS_GOES_ON = false };
 enum { VOTERS_MIN = 2, ALL_KNOW_FOUNDERS = true };
 #else
-enum { HAS_LEASES = true, HANDS_OVER_AT_ONCE = true, ENDS_EACH_CHANGE = true, ALWAYS_GOES_ON = true };
+enum { CONFIRMS_LEAD = true, HANDS_OVER_AT_ONCE = true, ENDS_EACH_CHANGE = true, ALWAYS_GOES_ON = true };
 enum { VOTERS_MIN = 1, ALL_KNOW_FOUNDERS = false };
 #endif
 

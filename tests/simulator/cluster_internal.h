@@ -62,6 +62,8 @@ struct node {
     struct pl_consensus *core;
     bool up;
     uint64_t paused_until_ms, slow_until_ms;
+    bool is_frozen;      /* its clock stands still while it pauses */
+    uint64_t lost_ms;    /* for so long in all */
     uint64_t rate;       /* of its clock, in 1000 */
     uint64_t offset_ms;  /* what its clock shows more than the cluster's; another one after each start */
     uint64_t started_ns; /* by its clock */
@@ -84,6 +86,10 @@ struct node {
     enum pl_consensus_role role;
     uint64_t role_term;
     uint64_t checked_commit;
+    struct read {
+        uint64_t ticket; /* 0: there is none */
+        uint64_t term, acknowledged;
+    } read;
     uint16_t votes[TERMS_MAX]; /* for whom it has voted in each term */
 };
 
@@ -126,7 +132,7 @@ static inline const struct pl_members *newest_members(const struct node *node)
 
 static inline uint64_t clock_of(const struct cluster *cluster, const struct node *node)
 {
-    return (cluster->now_ms * node->rate / 1000 + node->offset_ms) * MS + 1;
+    return ((cluster->now_ms - node->lost_ms) * node->rate / 1000 + node->offset_ms) * MS + 1;
 }
 
 static inline struct entry *at(struct log *log, uint64_t index)
@@ -160,13 +166,13 @@ void check_tick(struct cluster *cluster, struct node *node);
 /** When a message leaves. */
 void check_message(struct cluster *cluster, struct node *node, const struct pl_consensus_message *message);
 /** Each millisecond. */
-void check_leases(struct cluster *cluster);
+void check_tickets(struct cluster *cluster);
 
 bool is_listed(const uint16_t *nodes, uint32_t count, uint16_t node);
 /** The node that leads in the newest term, or NULL. */
 struct node *find_leader(struct cluster *cluster);
 /**
- * What is not as it should be some time after the last fault: one node leads, under a lease, and all members have applied
+ * What is not as it should be some time after the last fault: one node leads, a majority confirms it, and all members have applied
  * entry `index`. `wanted`: NULL, or who they are. NULL: all is well.
  */
 const char *find_unsettled(struct cluster *cluster, const struct pl_members *wanted, uint64_t index);

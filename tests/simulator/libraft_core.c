@@ -716,7 +716,25 @@ const struct pl_members *pl_consensus_members(const struct pl_consensus *c, uint
     return index == c->log.base ? &c->log.members : &c->log.entries[index % ENTRIES_MAX].members;
 }
 
-uint64_t pl_consensus_lease_ns(const struct pl_consensus *c)
+uint64_t pl_consensus_take_ticket(struct pl_consensus *c)
+{
+    (void)c;
+    return 1;
+}
+
+bool pl_consensus_wants_round(const struct pl_consensus *c)
+{
+    (void)c;
+    return false;
+}
+
+void pl_consensus_begin_round(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step)
+{
+    (void)c, (void)now_ns, (void)step;
+    abort();
+}
+
+uint64_t pl_consensus_confirmed(const struct pl_consensus *c)
 {
     (void)c;
     return 0;

@@ -6,6 +6,7 @@
 #include "engine/records/counters.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
 #include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
 #include "model/key.h"
@@ -24,6 +25,10 @@ enum {
     CHECKPOINT_MS_MAX = 20,
     SLOW_SYNC_MS = 10, /* see replica_leads_slowly() */
     CHECKPOINT_MS = 200,
+    IN_TOUCH_MS = 270,
+    FREEZE_MS_MIN = 450,
+    FREEZE_MS_MAX = 850,
+    APART_MS_MAX = 400,   /* after a freeze */
     QUEUED_MS_MAX = 2000, /* on a link of limited rate */
     LAZY_DIGESTS = 32,    /* at one of so many entries */
 };
@@ -62,19 +67,44 @@ static uint64_t monotonic_ns(void *state)
 {
     const struct machine *machine = state;
 
-    return (machine->all->now_ms * machine->rate / 1000 + 1) * MS;
+    return ((machine->all->now_ms - machine->lost_ms) * machine->rate / 1000 + 1) * MS;
 }
 
 static int64_t wall_ms(void *state)
 {
     const struct machine *machine = state;
 
-    return machine->all->wall_ms + (int64_t)machine->all->now_ms + machine->skew_ms;
+    return machine->all->wall_ms + (int64_t)(machine->all->now_ms - machine->lost_wall_ms) + machine->skew_ms;
 }
 
 bool machine_runs(const struct machine *machine)
 {
     return machine->dir != NULL && machine->paused_until_ms <= machine->all->now_ms;
+}
+
+void machine_freeze(struct machine *machine)
+{
+    struct machines *machines = machine->all;
+
+    machine->frozen_until_ms = machine->paused_until_ms =
+        machines->now_ms + FREEZE_MS_MIN + machines_chance(machines, FREEZE_MS_MAX - FREEZE_MS_MIN);
+    machine->apart_until_ms = machine->frozen_until_ms + machines_chance(machines, APART_MS_MAX);
+}
+
+static bool is_apart(const struct machine *machine)
+{
+    return !machine->all->healed && machine->all->now_ms < machine->apart_until_ms;
+}
+
+static void pass_frozen_ms(struct machine *machine)
+{
+    if (machine->all->now_ms < machine->frozen_until_ms && !machine_runs(machine)) {
+        machine->lost_ms++;
+        if (++machine->lost_wall_ms > machine->all->lost_wall_ms_max)
+            machine->all->lost_wall_ms_max = machine->lost_wall_ms;
+    } else if (!is_apart(machine)) {
+        machine->lost_wall_ms = 0;
+    }
 }
 
 /* ---- states ----------------------------------------------------------------------------------------- */
@@ -145,10 +175,10 @@ static void check_leader(struct replica *replica, const struct pl_shard_stats *s
     replica->compared_entry = stats->applied_entry;
     for (struct machine *other = machines->at + 1; other <= machines->at + machines->count; other++) {
         const struct replica *leader = machine_replica(other, replica->group);
-        const struct pl_lease *lease = leader == NULL ? NULL : pl_shard_lease(leader->shard);
+        const struct pl_lead *lead = leader == NULL ? NULL : pl_shard_lead(leader->shard);
 
-        if (lease != NULL && pl_shard_applied(leader->shard)->entry < stats->applied_entry &&
-            pl_lease_holds(lease, pl_lease_term(lease), &other->clock))
+        if (lead != NULL && pl_shard_applied(leader->shard)->entry < stats->applied_entry &&
+            pl_lead_term(lead) != 0 && pl_lead_term(lead) >= stats->term)
             MACHINES_FAIL(
                 machines,
                 "at %llu ms node %u shows entry %llu of g%u, which consistent reads at node %u lack",
@@ -549,8 +579,8 @@ static struct machines_letter copy_letter(const struct machines_letter *letter)
 /* Over a link that may lose or double it. */
 static void send(struct machines *machines, struct machines_letter *letter)
 {
-    uint64_t cut_until_ms =
-        machines->cut_until_ms[place_of(machines, letter->from)][place_of(machines, letter->to)];
+    uint16_t from = place_of(machines, letter->from), to = place_of(machines, letter->to);
+    bool is_cut = machines->now_ms < machines->cut_until_ms[from][to];
 
     if (letter->to == 0) { /* a replica that the sender has not heard of */
         free_content(letter);
@@ -561,7 +591,9 @@ static void send(struct machines *machines, struct machines_letter *letter)
 
         post(machines, &again);
     }
-    if (machines->now_ms < cut_until_ms || happens(machines, machines->loss))
+    if (letter->kind == MESSAGE && (is_apart(&machines->at[from]) || is_apart(&machines->at[to])))
+        is_cut = true;
+    if (is_cut || happens(machines, machines->loss))
         free_content(letter);
     else
         post(machines, letter);
@@ -885,6 +917,8 @@ static void look_at(void *state, struct pl_shard *shard)
     machine->all->leads += stats.leads && !replica->led;
     machine->all->leads_in_copies += stats.leads && !replica->led && somebody_copies(machine->all);
     replica->led = stats.leads;
+    if (stats.leads && stats.term > machine->all->newest_terms[replica->group % MACHINES_GROUPS])
+        machine->all->newest_terms[replica->group % MACHINES_GROUPS] = stats.term;
     note_copy(replica, &stats);
     check_state(replica, &stats);
     check_leader(replica, &stats);
@@ -969,9 +1003,30 @@ static void pass_ms(struct machine *machine)
 
 /* ---- what a reply rests on -------------------------------------------------------------------------- */
 
-bool replica_has_lease(const struct replica *replica)
+bool replica_is_in_touch(const struct replica *replica)
 {
-    return pl_group_lease_ns(replica->shard->group) > pl_clock_monotonic_ns(&replica->machine->clock);
+    uint64_t confirmed_ns = pl_group_confirmed(replica->shard->group);
+    uint64_t now_ns = pl_clock_monotonic_ns(&replica->machine->clock);
+
+    return pl_shard_is_in_office(replica->shard) && replica_deposed_term(replica) == 0 &&
+           (confirmed_ns >= now_ns || now_ns - confirmed_ns < IN_TOUCH_MS * MS);
+}
+
+uint64_t replica_deposed_term(const struct replica *replica)
+{
+    uint64_t term = pl_shard_leads(replica->shard) ? pl_shard_lead_term(replica->shard) : 0;
+
+    return term < replica->machine->all->newest_terms[replica->group % MACHINES_GROUPS] ? term : 0;
+}
+
+/* Such an answer is wrong only now and then, but it has no grounds. */
+void replica_check_answer(const struct replica *replica, uint64_t deposed_term, const char *what)
+{
+    struct machine *machine = replica->machine;
+
+    if (deposed_term != 0 && deposed_term == pl_shard_lead_term(replica->shard))
+        MACHINES_FAIL(machine->all, "at %llu ms node %u, a deposed leader of g%u, answers %s",
+                      (unsigned long long)machine->all->now_ms, machine->number, replica->group, what);
 }
 
 void machine_find_entry(const struct machine *machine, const struct pl_operation *op,
@@ -1030,6 +1085,8 @@ void machines_open(struct machines *machines, const char *folder, uint32_t drift
 void machines_pass_ms(struct machines *machines)
 {
     machines->now_ms++;
+    for (uint16_t i = 1; i <= machines->count; i++)
+        pass_frozen_ms(&machines->at[i]);
     deliver(machines);
     for (uint16_t i = 1; i <= machines->count && !machines_failed(machines); i++)
         if (machine_runs(&machines->at[i]))

@@ -19,9 +19,9 @@
  * of groups.
  *
  * Each replica runs the rounds of a server's driver (node/replica/round.h). At every entry of a group's log, all states ever seen
- * there must be equal. No replica may have applied more than a leader that answers consistent reads.
+ * there must be equal. No replica may have applied more than its leader.
  */
-enum { MACHINES_MAX = 7, MACHINES_DIGESTS = 1 << 16, MACHINES_GROUP_SPEEDS = 8 };
+enum { MACHINES_MAX = 7, MACHINES_DIGESTS = 1 << 16, MACHINES_GROUP_SPEEDS = 8, MACHINES_GROUPS = 256 };
 
 struct machines;
 
@@ -66,6 +66,10 @@ struct machine {
     int64_t skew_ms;                /* by which its wall clock is ahead */
     uint64_t rate;                  /* of its clock, in 1000 */
     uint64_t paused_until_ms, slow_until_ms, full_until_ms, failing_until_ms;
+
+    /* See machine_freeze(). */
+    uint64_t frozen_until_ms, apart_until_ms;
+    uint64_t lost_ms, lost_wall_ms; /* for so long its clocks have stood still */
 };
 
 /** Lasting slowness, until all is healed. Each sync or message takes up to so much longer. */
@@ -126,6 +130,8 @@ struct machines {
     uint64_t segment_bytes;
     uint32_t page_bytes;
 
+    uint64_t newest_terms[MACHINES_GROUPS]; /* in which each group has had a leader */
+    uint64_t lost_wall_ms_max;              /* by which a freeze has put any wall clock behind */
     uint64_t runs;
     uint64_t starts;                               /* of replicas */
     uint64_t entries, leads, crashes, checkpoints; /* how many there were */
@@ -186,7 +192,20 @@ void machine_lose_disk(struct machine *machine);
 /** It is up, and not paused. */
 bool machine_runs(const struct machine *machine);
 
-bool replica_has_lease(const struct replica *replica);
+/**
+ * Pause it as a hypervisor does, with clocks that stand still, for about as long as the others need to elect a leader. The messages of
+ * Raft get through later than all else, and then its wall clock is set again.
+ */
+void machine_freeze(struct machine *machine);
+
+/** It leads, and a majority has answered it lately. */
+bool replica_is_in_touch(const struct replica *replica);
+
+/** The term in which it believes to lead, although another replica has led since. Otherwise 0. */
+uint64_t replica_deposed_term(const struct replica *replica);
+
+/** Fail if `what` was asked in a term that was over, as replica_deposed_term() has said then, and is now answered in that term. */
+void replica_check_answer(const struct replica *replica, uint64_t deposed_term, const char *what);
 
 /** It leads, and waits for a slow sync or stalls. So its followers may have stored more than it has applied. */
 bool replica_leads_slowly(const struct replica *replica);

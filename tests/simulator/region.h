@@ -106,6 +106,7 @@ struct region_trip {
     struct replica *replica; /* that has it now */
     enum { REGION_TO_SEND, REGION_RUNNING, REGION_TO_RETURN, REGION_LOST } state;
     uint64_t due_ms, begun_ms;
+    uint64_t deposed_term;           /* of that replica, when it came */
     uint64_t held_ms, hold_until_ms; /* of a pull that has found nothing */
 
     /** Make `op` for each attempt, and return the partition that it is for. */
@@ -168,7 +169,7 @@ void region_prepare(struct region *region);
 void region_node_begin(struct region_node *node);
 /** The leader that should own the partition; NULL: there is none. */
 struct replica *region_find_owner(struct region *region, uint16_t partition);
-/** As pl_router_run(). */
+/** As pl_router_run(), but without a confirmation, so that a read ends at once. */
 bool region_run_at(struct replica *replica, struct pl_operation *op);
 struct region_trip *region_submit(struct region *region, uint16_t (*build)(struct region_trip *trip),
                                   uint32_t number);

@@ -2,6 +2,8 @@
 #include "region.h"
 
 #include "engine/region/notes.h"
+#include "engine/shard/confirmation.h"
+#include "engine/shard/leadership.h"
 
 #include <sys/param.h>
 
@@ -60,6 +62,13 @@ static void submit(void *state, uint32_t shard, struct pl_operation *op)
     ((struct replica *)state)->is_woken = true;
 }
 
+static void confirm(void *state, struct pl_operation *op)
+{
+    op->next = NULL;
+    pl_shard_confirm_operations(((struct replica *)state)->shard, (struct pl_operation_queue){ op, op });
+    ((struct replica *)state)->is_woken = true;
+}
+
 static struct pl_tables *tables_of_replica(void *state)
 {
     return pl_tables_ref(((struct replica *)state)->tables);
@@ -83,10 +92,13 @@ void ring_server_opened(struct replica *replica)
     };
     struct pl_shard *shard = replica->shard;
     struct pl_router_replica parts = { pl_shard_state(shard), pl_shard_counters(shard),
-                                       pl_shard_lease(shard), pl_shard_sequences(shard),
+                                       pl_shard_lead(shard),  pl_shard_sequences(shard),
                                        replica->machine->dir, replica->group,
                                        pl_shard_locks(shard), pl_shard_may_lack_partitions(shard) };
 
+    if (pl_router_new(&options, &port->observer) != 0 || pl_router_set_replica(port->observer, &parts) != 0)
+        abort();
+    options.callbacks.confirm = confirm;
     if (pl_router_new(&options, &port->router) != 0 || pl_router_set_replica(port->router, &parts) != 0)
         abort();
 }
@@ -101,7 +113,8 @@ void ring_server_closing(struct replica *replica)
         if (trip->state == REGION_RUNNING && trip->replica == replica)
             trip->state = REGION_LOST;
     pl_router_free(port->router);
-    port->router = NULL;
+    pl_router_free(port->observer);
+    port->router = port->observer = NULL;
     pl_role_retire(&port->role);
     pl_role_clear(&port->role);
 }
@@ -207,8 +220,19 @@ struct replica *region_find_owner(struct region *region, uint16_t partition)
 
 bool region_run_at(struct replica *replica, struct pl_operation *op)
 {
-    pl_router_release_snapshot(port_of(replica)->router);
-    return pl_router_run(port_of(replica)->router, op);
+    bool is_complete = pl_router_run(port_of(replica)->observer, op);
+
+    pl_router_release_snapshot(port_of(replica)->observer);
+    return is_complete;
+}
+
+static bool run_trip(struct region_trip *trip)
+{
+    struct pl_router *router = port_of(trip->replica)->router;
+
+    trip->deposed_term = replica_deposed_term(trip->replica);
+    pl_router_release_snapshot(router);
+    return pl_router_run(router, &trip->op);
 }
 
 struct region_trip *region_submit(struct region *region, uint16_t (*build)(struct region_trip *trip),
@@ -247,8 +271,10 @@ static void arrive(struct pl_operation *op)
     bool is_refused = op->reply.rc == PL_ENOTLEADER || op->reply.rc == PL_EMOVED;
     bool repeats = is_refused ? world->now_ms < trip->begun_ms + GIVE_UP_MS : must_hold(trip);
 
-    if (op->name == PL_OP_REGION_READ && op->reply.rc == 0 && !replica_has_lease(trip->replica))
-        REGION_FAIL(world, "a node of %s answers without a lease", trip->region->name.data);
+    if (op->name == PL_OP_REGION_READ && op->reply.rc == 0 &&
+        (!pl_shard_leads(trip->replica->shard) ||
+         trip->deposed_term == pl_shard_lead_term(trip->replica->shard)))
+        REGION_FAIL(world, "a node of %s answers, although it does not lead", trip->region->name.data);
     trip->state = repeats ? REGION_TO_SEND : REGION_TO_RETURN;
     trip->due_ms = world->now_ms + (repeats ? POLL_MS : region_chance(world, 3));
 }
@@ -275,7 +301,7 @@ static void send_trip(struct region_trip *trip)
         trip->replica = region_find_owner(trip->region, partition);
     if (trip->replica == NULL || trip->replica->tables == NULL)
         trip->op.reply.rc = PL_ENOTLEADER;
-    if (trip->op.reply.rc != 0 || region_run_at(trip->replica, &trip->op))
+    if (trip->op.reply.rc != 0 || run_trip(trip))
         arrive(&trip->op);
 }
 

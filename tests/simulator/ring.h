@@ -153,6 +153,8 @@ enum ring_note {
     X(TRIMMED_LOGS, "copies that began again, because the source's log was trimmed")                         \
     X(COPY_FAILOVERS, "failovers while a partition was copied")                                              \
     X(HANDOFF_FAILOVERS, "failovers during a handoff")                                                       \
+    X(FREEZES, "leaders that were paused with their clocks")                                                 \
+    X(ASKED_DEPOSED, "requests that a deposed leader got")                                                   \
     X(PAIR_CUTS, "cuts between two nodes")                                                                   \
     X(OLD_RPCS_SENT, "RPCs between groups that came again much later")                                       \
     X(SCHEMA_CHANGES, "schema changes")                                                                      \
@@ -191,6 +193,8 @@ struct ring_port {
     struct pl_role role;
     struct pl_group_report lead; /* that was announced last */
     struct pl_router *router;    /* NULL until there is a replica */
+    struct pl_router *observer;  /* the simulator of regions reads with it, unconfirmed */
+    uint64_t mute_term;          /* in which the replica was deposed, and had nothing left to answer */
     bool has_applied;            /* more, in this round */
     uint64_t release_ms;         /* until then the router keeps its snapshot, as in a long turn of a loop */
     uint64_t watched[RING_COUNTERS]; /* what ring_clients_watch_source() has read from this replica */
@@ -390,6 +394,7 @@ struct ring_barrier {
         struct replica *replica; /* that keeps `barrier` */
         struct pl_shard_barrier barrier;
         uint64_t due_ms, catalog_version;
+        uint64_t deposed_term; /* of its replica, at the snapshot */
     } parts[RING_PARTS_MAX];
     uint32_t count; /* 0: none is under way */
     enum { RING_BLOCK, RING_CATCH_UP, RING_TAKE, RING_UNBLOCK } round;
@@ -547,7 +552,7 @@ void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes not
 void ring_node_pass_ms(struct ring_node *node);
 /** At once, if it is for the node itself. */
 void ring_node_send(struct ring_node *node, uint16_t to, const struct pl_buf *note);
-/** The replica that leads with a lease; NULL: none. */
+/** The replica that leads and is in touch with a majority; NULL: none. */
 struct replica *ring_find_leader(struct ring *ring, uint16_t group);
 /** Give it to the meta group's leader. True: that has taken it. */
 bool ring_order(struct ring *ring, struct pl_planner_order order);

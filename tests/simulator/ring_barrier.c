@@ -79,6 +79,7 @@ static void take_snapshot(struct ring *ring, struct ring_part *part)
     struct pl_buf claim = { 0 };
 
     ring->barrier.is_mixed |= role.applied_entry < ring->groups[part->group].data_entry;
+    part->deposed_term = replica_deposed_term(part->replica);
     ring->barrier.is_lagging |= part->barrier.is_lagging;
     if (pl_shard_write_claim(part->replica->shard, &claim) == 0)
         take_claim(part, pl_buf_view(&claim));
@@ -96,6 +97,11 @@ static void ready(struct pl_shard *shard, struct pl_shard_barrier *barrier, int 
         return;
     part->state = RING_PART_DONE;
     barrier_of(part->replica)->has_failed |= rc != 0;
+    if (barrier_of(part->replica)->round != RING_UNBLOCK)
+        return;
+    if (rc == 0)
+        replica_check_answer(part->replica, part->deposed_term, "that a barrier has held");
+    part->replica = NULL;
 }
 
 void ring_barrier_closing(struct replica *replica)
@@ -172,8 +178,8 @@ static void take_step(struct ring *ring, struct ring_part *part)
     if (barrier->round == RING_TAKE) {
         take_snapshot(ring, part);
     } else if (barrier->round == RING_UNBLOCK) {
-        barrier->has_failed |= pl_shard_unblock(part->replica->shard, &part->barrier) != 0;
-        part->replica = NULL;
+        part->state = RING_PART_WAITING;
+        pl_shard_end_barrier(part->replica->shard, &part->barrier);
     } else if (pl_shard_catch_up(&part->barrier) == 0) {
         part->state = RING_PART_WAITING;
     } else {

@@ -202,7 +202,7 @@ static void build_read(const struct ring_request *request, struct ring_call_memo
     op->asked.consistent = request->kind >= RING_GET;
     if (op->asked.consistent)
         return;
-    op->asked.needs_lease = true;
+    op->asked.needs_leader = true;
     op->asked.waits_for_locks = call->waits_for_locks;
     memory->read_set.seed = READ_SEED;
     op->plan.read_set = &memory->read_set;

@@ -313,7 +313,7 @@ void ring_clients_watch_source(struct ring_port *port)
     pl_operation_init(&op, PL_OP_GET);
     op.asked.table_name = pl_str(RING_COUNTERS_TABLE);
     read_key(&op, counter);
-    if (pl_router_run(port->router, &op) && op.reply.rc == 0) {
+    if (pl_router_try_get(port->router, &op) && op.reply.rc == 0) {
         value = op.reply.has_item ? ring_number_in(op.reply.item, "V") : 0;
         if (value < port->watched[counter])
             RING_FAIL(ring, "counter %u goes back to %llu at a replica of g%u", counter,

@@ -124,7 +124,7 @@ void ring_direct_watch(struct ring_call_memory *memory, const struct replica *re
     uint16_t partition = ring->branch_partitions[account / RING_BRANCH_ACCOUNTS];
     bool is_due = !pl_list_is_empty(&memory->wait.link) &&
                   ring->history.registers[account].version >= memory->call.awaited_version &&
-                  ring->partitions[partition].owner == replica->group && replica_has_lease(replica);
+                  ring->partitions[partition].owner == replica->group && replica_is_in_touch(replica);
 
     memory->overdue_ms = is_due ? memory->overdue_ms + 1 : 0;
     if (memory->overdue_ms > WAKE_MS_MAX)

@@ -138,10 +138,10 @@ static uint16_t encode(struct ring *ring, struct ring_client *client, struct rin
     }
     if (client->is_routed && !pl_rpc_client_needs_leader(&client->op))
         cover_crossings(client, role);
-    client->op.asked.needs_lease = client->forward.raises_watermark;
+    client->op.asked.needs_leader = client->forward.raises_watermark;
     if (pl_remote_operation_prepare(&client->forward, role, &client->op, NULL, request) != 0)
         abort();
-    client->op.asked.needs_lease = false;
+    client->op.asked.needs_leader = false;
     return address(ring, client, envelope);
 }
 

@@ -4,6 +4,8 @@
 #include "base/text.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/ring_view.h"
+#include "engine/shard/internal.h"
+#include "engine/two_phase/messages.h"
 
 enum { TICK_MS = 125, SOON_MS = 10, LINK_MS = 700 }; /* the first and the last are shorter than in a server */
 
@@ -48,7 +50,7 @@ struct replica *ring_find_leader(struct ring *ring, uint16_t group)
         struct replica *replica = machine_replica(&ring->machines.at[i], group);
 
         if (replica != NULL && machine_runs(replica->machine) &&
-            pl_role_lead_term(role_in(&ring->nodes[i], group)) != 0 && replica_has_lease(replica))
+            pl_role_lead_term(role_in(&ring->nodes[i], group)) != 0 && replica_is_in_touch(replica))
             return replica;
     }
     return NULL;
@@ -146,6 +148,39 @@ static void send_rpc(struct ring_node *node, const struct pl_buf *note)
     machine_send_note(node->machine, leader, pl_buf_view(note));
 }
 
+/* The answers that tell of a state, and that only a confirmation keeps a deposed leader from sending. NULL: it is another message. */
+static const char *name_answer(enum pl_group_message_kind kind, struct pl_bytes body,
+                               uint32_t partition_count)
+{
+    struct pl_resolution resolution;
+    struct pl_prepared prepared;
+
+    if (kind == PL_MESSAGE_PREPARED && pl_prepared_read(body, partition_count, &prepared) &&
+        prepared.result <= PL_PREPARED_REFUSED && prepared.prepare.retry != PL_PREPARE_IN_MEMORY)
+        return "a prepare";
+    if (kind == PL_MESSAGE_RESOLVE && pl_resolution_read(body, kind, partition_count, &resolution) &&
+        !resolution.commits && resolution.prepare.term != 0)
+        return "that a transaction is aborted";
+    return NULL;
+}
+
+static void check_rpc(struct replica *replica, struct pl_bytes rpc)
+{
+    uint64_t mute_term = ring_port_of(ring_node_of(replica->machine), replica->group)->mute_term;
+    struct pl_fields in = { .rest = rpc };
+
+    if (mute_term == 0 || pl_fields_take(&in, 1, UINT8_MAX) != PL_GROUP_RPC_MESSAGES)
+        return;
+    for ((void)pl_fields_take_u16(&in); pl_fields_remain(&in);) {
+        enum pl_group_message_kind kind = (enum pl_group_message_kind)pl_fields_take(&in, 1, UINT8_MAX);
+        const char *what =
+            name_answer(kind, pl_fields_take_sized(&in), replica->machine->all->partition_count);
+
+        if (what != NULL)
+            replica_check_answer(replica, mute_term, what);
+    }
+}
+
 static void send_rpcs(struct ring_node *node, struct replica *replica)
 {
     struct ring *ring = ring_of(node->machine);
@@ -154,6 +189,7 @@ static void send_rpcs(struct ring_node *node, struct replica *replica)
         struct pl_buf *note = &ring->old_rpcs[ring_chance(ring, RING_OLD_RPCS)];
 
         next = rpc->next;
+        check_rpc(replica, pl_buf_view(&rpc->bytes));
         pl_buf_clear(note);
         pl_buf_append_byte(note, RING_GROUP_RPC);
         pl_buf_append_byte(note, (uint8_t)rpc->group);
@@ -180,6 +216,8 @@ static void receive_rpc(struct machine *machine, struct pl_bytes rest)
 
     if (replica == NULL)
         return;
+    if (replica_deposed_term(replica) != 0 && replica->shard->rpcs.first == NULL)
+        ring_port_of(ring_node_of(machine), replica->group)->mute_term = replica_deposed_term(replica);
     pl_shard_receive_rpc(replica->shard, pl_bytes(rest.data + 1, rest.len - 1));
     replica->is_woken = true;
 }

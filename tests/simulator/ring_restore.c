@@ -162,7 +162,8 @@ static void check_restored(struct ring *ring, const struct restored *restored)
     const struct ring_sample *samples = ring->archive->samples;
     const struct ring_sample *before =
         &samples[restored->at_ms > SLACK_MS ? (restored->at_ms - SLACK_MS) / RING_SAMPLE_MS : 0];
-    uint64_t after = (uint64_t)restored->at_ms / RING_SAMPLE_MS + 1;
+    /* A leader whose clock has stood still gives its writes earlier times. */
+    uint64_t after = ((uint64_t)restored->at_ms + ring->machines.lost_wall_ms_max) / RING_SAMPLE_MS + 1;
     const struct pl_tables *tables = ring->groups[PL_META_GROUP].tables;
     const struct pl_table *accounts = pl_tables_find(tables, pl_str(RING_ACCOUNTS_TABLE));
 

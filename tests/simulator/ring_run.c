@@ -23,6 +23,7 @@ enum fault {
     BLACKOUT,
     CUT,
     PAUSE,
+    FREEZE,
     SLOW_DISK,
     FULL_DISK,
     HAND_OVER,
@@ -246,12 +247,20 @@ static void flood(struct run *run, const struct pl_move *move)
     run->ring.flooded = move->other;
 }
 
+static void freeze(struct run *run, struct replica *leader)
+{
+    if (leader == NULL)
+        return;
+    machine_freeze(leader->machine);
+    run->ring.events[RING_FREEZES]++;
+}
+
 /* The steps of a move or a transaction take only moments, which faults at random times would seldom hit. */
 static void disturb_group(struct run *run, uint16_t group)
 {
     struct machines *machines = &run->ring.machines;
     struct replica *leader = ring_find_leader(&run->ring, group);
-    uint64_t way = chance(run, 6);
+    uint64_t way = chance(run, 7);
 
     if (leader == NULL)
         return;
@@ -263,6 +272,8 @@ static void disturb_group(struct run *run, uint16_t group)
         leader->machine->paused_until_ms = machines->now_ms + chance(run, 1000);
     else if (way == 3)
         leader->machine->full_until_ms = machines->now_ms + chance(run, 1000);
+    else if (way == 4)
+        freeze(run, leader);
     else
         (void)pl_shard_leave(leader->shard);
 }
@@ -398,6 +409,8 @@ static void strike(struct run *run)
         cut_pair(run);
     if (strikes(run, PAUSE))
         choose_victim(run)->machine->paused_until_ms = machines->now_ms + chance(run, 1500);
+    if (strikes(run, FREEZE))
+        freeze(run, ring_find_leader(&run->ring, any_group(run)));
     if (strikes(run, SLOW_DISK))
         choose_victim(run)->machine->slow_until_ms = machines->now_ms + chance(run, 1000);
     if (strikes(run, FULL_DISK))
@@ -572,7 +585,7 @@ static void draw_faults(struct run *run)
         [CRASH] = 80,        [BLACKOUT] = 8,       [CUT] = 40,        [PAUSE] = 30,      [SLOW_DISK] = 30,
         [FULL_DISK] = 40,    [HAND_OVER] = 80,     [DEATH] = 60,      [LOST_DISK] = 60,  [DRAIN] = 100,
         [NEW_ZONE] = 40,     [OLD_JOIN] = 3000,    [DEAFNESS] = 300,  [OLD_RPC] = 20000, [ORDER_MOVE] = 8000,
-        [ORDER_PAUSE] = 500, [ORDER_GROUPS] = 100, [ORDER_LEAD] = 50,
+        [ORDER_PAUSE] = 500, [ORDER_GROUPS] = 100, [ORDER_LEAD] = 50, [FREEZE] = 200,
     };
     struct machines *machines = &run->ring.machines;
     uint64_t density = 1 + chance(run, 10);
@@ -590,6 +603,7 @@ static void draw_faults(struct run *run)
     run->aimed_at_commits = DRAW(30);
     run->restarts = DRAW(20);
     run->has_outage = chance(run, 16) == 0;
+    run->density[FREEZE] += 20;
     run->ring.has_faults = true;
     run->ring.calm_ms = UINT64_MAX;
     run->density[ORDER_MOVE] += 500;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
+#include "daemon/rpc/rpc_client.h"
+#include "engine/shard/confirmation.h"
 #include "model/wire.h"
 
 /* An operation at the node that runs it. */
@@ -11,7 +13,8 @@ struct ring_served {
     struct ring_envelope envelope;
     struct pl_buf rows;
     struct ring_call_memory teller; /* `call.request` 0: it is another client's */
-    uint64_t due_ms; /* it is back from the shard, and its router turns to it then; 0: it is not */
+    uint64_t due_ms;       /* it is back from the shard, and its router turns to it then; 0: it is not */
+    uint64_t deposed_term; /* of the replica, when it came */
     struct ring_served *next;
 };
 
@@ -43,6 +46,15 @@ static void submit(void *state, uint32_t shard, struct pl_operation *op)
     (void)shard;
     op->next = NULL;
     pl_shard_submit(replica->shard, op);
+    replica->is_woken = true;
+}
+
+static void confirm(void *state, struct pl_operation *op)
+{
+    struct replica *replica = replica_of(state);
+
+    op->next = NULL;
+    pl_shard_confirm_operations(replica->shard, (struct pl_operation_queue){ op, op });
     replica->is_woken = true;
 }
 
@@ -82,6 +94,7 @@ void ring_server_opened(struct replica *replica)
         .clock = replica->machine->clock,
         .hot_keys = &port->node->hot_keys,
         .callbacks = { .submit = submit,
+                       .confirm = confirm,
                        .tables = tables,
                        .filled = filled,
                        .call = commit_call,
@@ -90,7 +103,7 @@ void ring_server_opened(struct replica *replica)
     };
     struct pl_router_replica parts = { .state = pl_shard_state(replica->shard),
                                        .counters = pl_shard_counters(replica->shard),
-                                       .lease = pl_shard_lease(replica->shard),
+                                       .lead = pl_shard_lead(replica->shard),
                                        .sequences = pl_shard_sequences(replica->shard),
                                        .dir = replica->machine->dir,
                                        .group = replica->group,
@@ -227,6 +240,27 @@ static void send_result(struct ring_served *served)
     pl_buf_deinit(&note);
 }
 
+/* Whatever needs the leader, and the claim that a table does not exist. */
+static void check_grounds(const struct ring_served *served)
+{
+    const struct pl_operation *op = &served->op;
+    int rc = op->reply.rc;
+    const char *what = NULL;
+
+    if (served->deposed_term == 0)
+        return;
+    if (rc == PL_ENOTABLE)
+        what = "that a table does not exist";
+    else if (rc == PL_ECONDITION || rc == PL_ECANCELLED)
+        what = "a failed condition";
+    else if (rc == 0 && (op->name == PL_OP_TRANSACT_GET || pl_operation_kind(op->name) != PL_OPERATION_READ))
+        what = "a transaction or a write";
+    else if (rc == 0 && pl_rpc_client_needs_leader(op))
+        what = op->asked.consistent ? "a consistent read" : "a read that needs the leader";
+    if (what != NULL)
+        replica_check_answer(replica_of(served->port), served->deposed_term, what);
+}
+
 static void answer(struct pl_operation *op)
 {
     struct ring_served *served = op->owner, **at = &served->port->served;
@@ -235,6 +269,7 @@ static void answer(struct pl_operation *op)
         pl_router_read_after_wait(served->port->router, op);
         ring_of(served->port->node->machine)->events[RING_HELD_READS]++;
     }
+    check_grounds(served);
     if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         ring_schema_answered(ring_of(served->port->node->machine), op);
     else if (served->teller.call.request != 0)
@@ -283,6 +318,12 @@ static bool is_direct_get(const struct ring_served *served)
            served->from == served->port->node->machine->number;
 }
 
+static void resume(struct pl_operation *op)
+{
+    if (pl_router_run(((struct ring_served *)op->owner)->port->router, op))
+        answer(op);
+}
+
 static void run(struct ring_served *served, bool is_allowed)
 {
     struct ring_port *port = served->port;
@@ -290,6 +331,7 @@ static void run(struct ring_served *served, bool is_allowed)
 
     served->op.owner = served;
     served->op.done = answer;
+    served->op.resume = resume;
     served->op.row = write_row;
     served->op.record = write_record;
     if (!is_allowed) {
@@ -297,6 +339,8 @@ static void run(struct ring_served *served, bool is_allowed)
         answer(&served->op);
         return;
     }
+    served->deposed_term = replica_of(port) == NULL ? 0 : replica_deposed_term(replica_of(port));
+    ring->events[RING_ASKED_DEPOSED] += served->deposed_term != 0;
     if (ring->machines.now_ms >= port->release_ms) {
         pl_router_release_snapshot(port->router);
         port->release_ms = ring->machines.now_ms + ring_chance(ring, ring->long_turn_ms);

@@ -34,13 +34,14 @@ static void check_lead(struct cluster *cluster, struct node *node)
     *leader = number_of(cluster, node);
 }
 
-/* Before its start it may have helped to grant a lease, which still runs. */
+/* Before its start it may have answered a leader of 0.6.0, which counts on it for a while. */
 void check_receipt(struct cluster *cluster, struct node *node, const struct pl_consensus_message *message,
                    const struct pl_consensus_step *step)
 {
     node->quiet_ns = clock_of(cluster, node);
-    if (HAS_LEASES && message->kind == PL_CONSENSUS_VOTE && !message->transfer && step->message_count > 0 &&
-        step->messages[0].granted && clock_of(cluster, node) - node->started_ns < ELECTION_MS * MS)
+    if (CONFIRMS_LEAD && message->kind == PL_CONSENSUS_VOTE && !message->transfer &&
+        step->message_count > 0 && step->messages[0].granted &&
+        clock_of(cluster, node) - node->started_ns < ELECTION_MS * MS)
         FAIL(cluster, "at %llu ms node %u votes, and has only just started", (ull)cluster->now_ms,
              number_of(cluster, node));
 }
@@ -142,22 +143,18 @@ static void check_majority(struct cluster *cluster, struct node *node, uint64_t 
              (ull)cluster->now_ms, number_of(cluster, node), (ull)index);
 }
 
-/*
- * Who has a lease knows of all that any leader has committed: a strong read there misses nothing. An older leader may learn
- * late that its entries were committed; those are in the log of the one with the lease, before its own.
- */
-void check_leases(struct cluster *cluster)
+/* Whose ticket is confirmed knows of all that any leader had committed when it was taken: a consistent read there misses nothing. */
+void check_tickets(struct cluster *cluster)
 {
     for (uint16_t i = 1; i <= NODES; i++) {
         struct node *node = &cluster->nodes[i];
-        uint64_t lease_ns = node->up ? pl_consensus_lease_ns(node->core) : 0;
 
-        if (lease_ns != UINT64_MAX && lease_ns > clock_of(cluster, node) + ELECTION_MS * MS)
-            FAIL(cluster, "node %u has a lease for longer than the others refuse to vote", i);
-        if (node->up && pl_consensus_commit(node->core) < cluster->acknowledged &&
-            lease_ns > clock_of(cluster, node))
-            FAIL(cluster, "at %llu ms node %u has a lease, and does not know that entry %llu is committed",
-                 (ull)cluster->now_ms, i, (ull)cluster->acknowledged);
+        if (!node->up || node->read.ticket == 0 || pl_consensus_confirmed(node->core) < node->read.ticket)
+            continue;
+        if (pl_consensus_commit(node->core) < node->read.acknowledged)
+            FAIL(cluster, "at %llu ms node %u is confirmed, and does not know that entry %llu is committed",
+                 (ull)cluster->now_ms, i, (ull)node->read.acknowledged);
+        node->read.ticket = 0;
     }
 }
 
@@ -193,7 +190,6 @@ static void check_commits(struct cluster *cluster, struct node *node)
         check_majority(cluster, node, commit, term_at(&node->memory, commit));
         if (commit > cluster->acknowledged)
             cluster->acknowledged = commit;
-        check_leases(cluster);
     }
     node->checked_commit = commit;
     while (node->applied < commit && node->applied < node->memory.last) {
@@ -258,7 +254,7 @@ const char *find_unsettled(struct cluster *cluster, const struct pl_members *wan
     if (!have_applied(cluster, members->voters, members->voter_count, index) ||
         !have_applied(cluster, members->learners, members->learner_count, index))
         return "a member does not get what is committed";
-    if (HAS_LEASES && pl_consensus_lease_ns(leader->core) <= clock_of(cluster, leader))
-        return "the leader has no lease";
+    if (CONFIRMS_LEAD && pl_consensus_confirmed(leader->core) < clock_of(cluster, leader) - ELECTION_MS * MS)
+        return "no majority confirms the leader";
     return NULL;
 }

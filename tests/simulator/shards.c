@@ -36,7 +36,7 @@ struct client {
     struct pl_operation op;
     enum { IDLE, SETTING, COUNTING, REFUSED, ABSENT, READING_REGISTER, READING_COUNTER } doing;
     struct machine *machine;    /* where `op` is */
-    uint64_t applied_before;    /* there, when `op` came */
+    uint64_t deposed_term;      /* there, when `op` came */
     struct machine_entry entry; /* of `op`, once it is known to have one */
     uint64_t next_ms;
     uint16_t home;  /* the node that it asks; now and then it moves */
@@ -44,7 +44,8 @@ struct client {
     bool unsure;    /* or one more */
     uint64_t count_least, count_most;
     uint64_t shown_value, shown_count; /* the highest that any read has given, at any node */
-    /* A read, of anybody's item, takes its snapshot, and looks at the lease later. */
+    /* A read, of anybody's item, is confirmed, takes its snapshot, and looks at the term later. */
+    struct pl_confirmation confirmation;
     struct client *subject;
     uint64_t term, read, read_least;
     char text[128];
@@ -127,7 +128,7 @@ static void submit(struct client *client, struct machine *machine, int doing)
     }
     client->doing = doing;
     client->machine = machine;
-    client->applied_before = pl_shard_stats(machine->meta.shard).applied_entry;
+    client->deposed_term = replica_deposed_term(&machine->meta);
     client->entry = (struct machine_entry){ 0 };
     pl_shard_submit(machine->meta.shard, &client->op);
 }
@@ -228,21 +229,31 @@ static uint64_t read_item(struct client *client, struct machine *machine, const 
     return strtoull(text, NULL, 10);
 }
 
-/* A strong read, first half: the lease's term, and then the snapshot. */
+/* The second step of a consistent read: the term, and then the snapshot. */
+static void read_confirmed(struct pl_shard *shard, struct pl_confirmation *confirmation, int rc)
+{
+    struct client *client = pl_container_of(confirmation, struct client, confirmation);
+    struct machine *machine = client->machine;
+
+    client->term = rc == 0 ? pl_lead_term(pl_shard_lead(shard)) : 0;
+    if (client->term != 0)
+        client->read = read_item(client, machine, client->subject, client->doing == READING_COUNTER);
+    client->next_ms = machine->all->now_ms +
+                      machines_chance(machine->all, machines_chance(machine->all, 20) == 0 ? READ_MS : 3);
+}
+
 static void begin_read(struct client *client, struct machine *machine, struct client *subject, int doing)
 {
-    bool counter = doing == READING_COUNTER;
-
-    client->term = pl_lease_term(pl_shard_lease(machine->meta.shard));
     if (pl_tables_find(machine->meta.tables, pl_str(table)) == NULL)
         return;
-    client->read_least = least_of(subject, counter);
-    client->read = read_item(client, machine, subject, counter);
+    client->read_least = least_of(subject, doing == READING_COUNTER);
     client->subject = subject;
     client->doing = doing;
     client->machine = machine;
-    client->next_ms = machine->all->now_ms +
-                      machines_chance(machine->all, machines_chance(machine->all, 20) == 0 ? READ_MS : 3);
+    client->deposed_term = replica_deposed_term(&machine->meta);
+    client->next_ms = UINT64_MAX;
+    client->confirmation.done = read_confirmed;
+    pl_shard_confirm(machine->meta.shard, &client->confirmation);
 }
 
 static void check_read(struct client *client, const struct machine *machine, bool counter)
@@ -257,7 +268,7 @@ static void check_read(struct client *client, const struct machine *machine, boo
              (unsigned long long)client->read_least, (unsigned long long)most);
 }
 
-/* Second half: only under the same lease was it the newest. */
+/* The last step: it was the newest only if the term has lasted. */
 static void end_read(struct client *client)
 {
     struct machine *machine = client->machine;
@@ -265,10 +276,9 @@ static void end_read(struct client *client)
 
     client->doing = IDLE;
     client->machine = NULL;
-    if (!pl_lease_holds(pl_shard_lease(machine->meta.shard), client->term, &machine->clock))
+    if (!pl_lead_lasts(pl_shard_lead(machine->meta.shard), client->term))
         return;
-    if (pl_lease_term(pl_shard_lease(machine->meta.shard)) != client->term)
-        FAIL(simulation_of(machine), "node %u answers a read that began before it led", machine->number);
+    replica_check_answer(&machine->meta, client->deposed_term, "a consistent read");
     simulation_of(machine)->outcome->reads++;
     check_read(client, machine, counter);
     note_shown(client->subject, counter, client->read);
@@ -289,6 +299,8 @@ static void lose_client(struct client *client)
         client->unsure = true;
     if (client->doing == COUNTING)
         client->count_most++;
+    if (client->next_ms == UINT64_MAX)
+        client->next_ms = 0;
     client->doing = IDLE;
     client->machine = NULL;
 }
@@ -308,9 +320,8 @@ static void check_grounds(struct simulation *simulation, const struct client *cl
 {
     const struct machine *machine = client->machine;
 
-    if (answered && !replica_has_lease(&machine->meta) &&
-        pl_shard_stats(machine->meta.shard).applied_entry == client->applied_before)
-        FAIL(simulation, "node %u answers with neither a lease nor a new entry", machine->number);
+    if (answered)
+        replica_check_answer(&machine->meta, client->deposed_term, "a write");
     if (client->op.reply.rc == PL_ENOTLEADER && !machine_knows_fate(machine, client->entry))
         FAIL(simulation, "node %u calls a write undone whose entry %llu may still be committed",
              machine->number, (unsigned long long)client->entry.index);
@@ -468,12 +479,12 @@ static void ask(struct simulation *simulation, struct client *client)
 static void draw_faults(struct simulation *simulation)
 {
     static const uint32_t most[SHARDS_FAULTS] = {
-        [SHARDS_CRASH] = 60,        [SHARDS_BLACKOUT] = 10,     [SHARDS_CUT] = 20,
-        [SHARDS_CUT_LEADER] = 100,  [SHARDS_PAUSE] = 20,        [SHARDS_SLOW_DISK] = 30,
-        [SHARDS_FULL_DISK] = 30,    [SHARDS_HAND_OVER] = 60,    [SHARDS_MEMBERS] = 60,
-        [SHARDS_CUT_COPY] = 500,    [SHARDS_CRASH_COPY] = 500,  [SHARDS_LOSE_DISK] = 60,
-        [SHARDS_LEADER_COPY] = 500, [SHARDS_FAILING_DISK] = 30, [SHARDS_CORRUPTION] = 300,
-        [SHARDS_RESTART] = 1000,
+        [SHARDS_CRASH] = 60,        [SHARDS_BLACKOUT] = 10,       [SHARDS_CUT] = 20,
+        [SHARDS_CUT_LEADER] = 100,  [SHARDS_PAUSE] = 20,          [SHARDS_SLOW_DISK] = 30,
+        [SHARDS_FULL_DISK] = 30,    [SHARDS_HAND_OVER] = 60,      [SHARDS_MEMBERS] = 60,
+        [SHARDS_CUT_COPY] = 500,    [SHARDS_CRASH_COPY] = 500,    [SHARDS_LOSE_DISK] = 60,
+        [SHARDS_LEADER_COPY] = 500, [SHARDS_FAILING_DISK] = 30,   [SHARDS_CORRUPTION] = 300,
+        [SHARDS_RESTART] = 1000,    [SHARDS_FREEZE_LEADER] = 100,
     };
     struct machines *machines = &simulation->machines;
     uint64_t density = 1 + chance(simulation, 10);
@@ -552,6 +563,8 @@ static void disturb_leader(struct machine *machine)
         return;
     if (strikes(simulation, SHARDS_CUT_LEADER))
         machines_cut_links(machine->all, machine->place);
+    if (strikes(simulation, SHARDS_FREEZE_LEADER))
+        machine_freeze(machine);
     if (strikes(simulation, SHARDS_HAND_OVER))
         hand_over(machine);
     if (!strikes(simulation, SHARDS_MEMBERS))
@@ -618,9 +631,7 @@ static struct machine *find_leader(struct simulation *simulation)
     for (uint16_t i = 1; i <= MACHINES; i++) {
         struct machine *machine = &simulation->machines.at[i];
 
-        if (machine->meta.shard != NULL && pl_shard_stats(machine->meta.shard).leads &&
-            pl_lease_holds(pl_shard_lease(machine->meta.shard),
-                           pl_lease_term(pl_shard_lease(machine->meta.shard)), &machine->clock))
+        if (machine->meta.shard != NULL && replica_is_in_touch(&machine->meta))
             return machine;
     }
     return NULL;

@@ -30,6 +30,7 @@ enum shards_fault {
     SHARDS_CUT,
     SHARDS_CUT_LEADER,
     SHARDS_PAUSE,
+    SHARDS_FREEZE_LEADER, /* see machine_freeze() */
     SHARDS_SLOW_DISK,
     SHARDS_FULL_DISK,
     SHARDS_HAND_OVER,

@@ -6,8 +6,8 @@
 #include "daemon/rpc/retry_queue.h"
 
 /**
- * A read barrier (Raft's "read index"). A follower asks the leader how far its log is applied, and waits until it has
- * applied as much. Its state then contains every write that was acknowledged before the barrier began.
+ * A read barrier (Raft's "read index"). A node asks the leader, which may be itself, how far its log is applied. The leader
+ * answers after a confirmation, and the node waits until it has applied as much. Its state then contains every write that was acknowledged before the barrier began.
  */
 struct pl_barrier {
     /** PL_ENOTLEADER: there is no leader, it runs an older release, or this node lags. `why` may be NULL. */

@@ -36,7 +36,7 @@ struct check {
     void (*done)(struct pl_leg *leg);
     void *owner;
     uint32_t limit;
-    bool needs_lease;
+    bool needs_leader;
 };
 
 static void ask(struct check *check);
@@ -48,7 +48,7 @@ static void finish(struct check *check)
     leg->done = check->done;
     leg->owner = check->owner;
     leg->op->asked.walk.limit = check->limit;
-    leg->op->asked.needs_lease = check->needs_lease;
+    leg->op->asked.needs_leader = check->needs_leader;
     if (check->rc != 0) {
         leg->op->reply = (struct pl_reply){ 0 };
         pl_operation_fail(leg->op, check->rc, &check->why);
@@ -79,7 +79,7 @@ static void repeat(struct check *check)
 
     if (op->reply.scanned > SHORT_PAGE_ITEMS)
         op->asked.walk.limit = (uint32_t)(op->reply.scanned / 4);
-    op->asked.needs_lease = true;
+    op->asked.needs_leader = true;
     op->reply = (struct pl_reply){ 0 };
     pl_rpc_client_hurry(&check->leg->loop->meta->rpc_client);
     if (!pl_leg_send(check->leg))
@@ -147,7 +147,7 @@ static void send_probe(struct check *check, struct probe *probe)
 
     pl_operation_init(get, PL_OP_GET);
     get->asked.table_name = walk->op->asked.table_name;
-    get->asked.needs_lease = get->asked.is_free = true;
+    get->asked.needs_leader = get->asked.is_free = true;
     pl_filter_check_set_question(get, pl_fields_take_sized(&check->questions));
     probe->leg = (struct pl_leg){
         .loop = walk->loop, .op = get, .client = walk->client, .done = answered, .owner = check
@@ -189,7 +189,7 @@ void pl_filter_check_run(struct pl_leg *leg)
                              .done = leg->done,
                              .owner = leg->owner,
                              .limit = leg->op->asked.walk.limit,
-                             .needs_lease = leg->op->asked.needs_lease };
+                             .needs_leader = leg->op->asked.needs_leader };
     leg->done = repeated;
     leg->owner = check;
     pl_rpc_client_hurry(&leg->loop->meta->rpc_client);

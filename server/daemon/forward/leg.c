@@ -416,7 +416,7 @@ static int encode(struct pl_leg *leg, struct pl_role *role)
 
 static int write_request(struct pl_leg *leg, const struct pl_port *port)
 {
-    bool needs_lease = leg->op->asked.needs_lease;
+    bool needs_leader = leg->op->asked.needs_leader;
     int rc;
 
     leg->forward = (struct pl_forward){
@@ -424,9 +424,9 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     };
     leg->forward.raises_watermark = lacks_watermark(leg, port);
     leg->forward.keys = keys_of(leg);
-    leg->op->asked.needs_lease = leg->forward.raises_watermark || needs_lease;
+    leg->op->asked.needs_leader = leg->forward.raises_watermark || needs_leader;
     rc = encode(leg, port->role);
-    leg->op->asked.needs_lease = needs_lease;
+    leg->op->asked.needs_leader = needs_leader;
     if (leg->op->name == PL_OP_CALL)
         leg->forward.request.head = pl_str(PL_CALL_KEY_REQUEST);
     if (pl_forward_is_stamped(&leg->forward) && rc == 0)

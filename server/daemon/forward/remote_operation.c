@@ -11,7 +11,7 @@ static void write_first_read(struct pl_forward *forward, struct pl_role *role, c
 {
     struct pl_operation sent = *op;
 
-    sent.asked.needs_lease = true;
+    sent.asked.needs_leader = true;
     pl_wire_write_request(&sent, bytes);
     forward->is_eventual = false;
     forward->raises_watermark = true;

@@ -397,7 +397,7 @@ struct poll {
     uint32_t number;
     struct pl_stream_reader *reader;
     struct pl_buf partitions; /* that were asked for, and that the group owns */
-    bool has_records, is_waiting, is_cold;
+    bool has_records, is_waiting, is_cold, is_overdue;
 };
 
 static void end_poll(struct poll *poll)
@@ -432,7 +432,7 @@ static void fail_poll(struct poll *poll, int rc, const char *sentence)
 }
 
 /*
- * A reader is pending only while this node has no lease, so the poll is sent again. One write may wake thousands of polls:
+ * A reader is pending until a majority has confirmed the lead. If that lasts until the next look, the poll is sent again. One write may wake thousands of polls:
  * those for which the link has no room are told to ask again. So is one whose partition has left, and the next reply shows which.
  * A poll that has only cold records waits for them until the next look.
  */
@@ -446,7 +446,9 @@ static void read_on(struct poll *poll, bool may_wait)
     bool more = progress.more || rc == PL_EMOVED;
     const char end[LENGTH_BYTES + FLAG_BYTES] = { [LENGTH_BYTES] = (char)more, (char)progress.ended };
 
-    if ((rc != 0 && rc != PL_EMOVED) || progress.pending) {
+    if (rc == 0 && progress.pending && !poll->is_overdue) {
+        pl_frame_cancel(out, begun);
+    } else if ((rc != 0 && rc != PL_EMOVED) || progress.pending) {
         pl_frame_cancel(out, begun);
         fail_poll(poll, progress.pending ? PL_ENOTLEADER : rc, progress.sentence);
     } else if (!poll->has_records &&
@@ -472,8 +474,11 @@ static void stream_changed(void *state)
 /* A poll that was refused would be sent again as it is, and a TAIL on a loop that stops must get to its last one. */
 static void look(struct pl_rpc_session *session, bool must_end)
 {
+    struct poll *poll = pl_container_of(session, struct poll, session);
+
     (void)must_end;
-    read_on(pl_container_of(session, struct poll, session), false);
+    poll->is_overdue = true;
+    read_on(poll, false);
 }
 
 struct question {

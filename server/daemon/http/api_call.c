@@ -178,7 +178,7 @@ static bool run_command(struct pl_api_call *call)
     return rc != 0 && pl_operation_fail(op, rc, &why) != 0;
 }
 
-/* Waiting for locks implies the leader's lease. Unlike a consistent read it costs no more, and suits a global index. */
+/* Waiting for locks implies a confirmation of the lead. Unlike a consistent read it costs no more, and suits a global index. */
 static void mark_fill(struct pl_operation *op)
 {
     if (op->name != PL_OP_GET && op->name != PL_OP_BATCH_GET && op->name != PL_OP_QUERY &&

@@ -237,7 +237,7 @@ static size_t expected_item_bytes(const struct pl_connection *c)
 
 static void add_weight(struct pl_connection *c, struct pl_request *request)
 {
-    bool is_read = request->is_scattered || is_in_cache(c)
+    bool is_read = request->is_scattered || is_in_cache(c) || request->op.cold != NULL
                        ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
                        : request->forward.kind == PL_FORWARD_READ;
 
@@ -247,11 +247,19 @@ static void add_weight(struct pl_connection *c, struct pl_request *request)
     c->forwarded_bytes += request->weight_bytes;
 }
 
-static void remove_weight(struct pl_connection *c, const struct pl_request *request)
+/* The replies of all reads that share a confirmation of the lead become due at once. */
+static bool is_set_aside_in_cluster(const struct pl_request *request)
+{
+    return request->op.cold != NULL && request->loop->role != NULL &&
+           pl_operation_kind(request->op.name) == PL_OPERATION_READ;
+}
+
+static void remove_weight(struct pl_connection *c, struct pl_request *request)
 {
     size_t expected = expected_item_bytes(c), bytes = reply_bytes_of(request);
 
     c->forwarded_bytes -= request->weight_bytes;
+    request->weight_bytes = 0;
     c->items_expected -= request->expects_item;
     if (request->expects_item)
         c->item_bytes = bytes > expected - expected / ITEM_DECAY ? bytes : expected - expected / ITEM_DECAY;
@@ -374,7 +382,7 @@ static void done(struct pl_request *request)
         return;
     }
     c->running -= request->in_order;
-    if (is_in_cache(c))
+    if (request->weight_bytes > 0)
         remove_weight(c, request);
     if (request->in_order && loop_of(c)->role != NULL)
         came_back_in_order(c, request);
@@ -470,7 +478,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         wait_for_reply(c, request);
         c->running += request->in_order && !request->is_scattered;
         c->scattered += request->is_scattered;
-        if (request->is_scattered || is_in_cache(c))
+        if (request->is_scattered || is_in_cache(c) || is_set_aside_in_cluster(request))
             add_weight(c, request);
     } else if (pl_request_is_refused(request)) {
         wait_for_reply(c, request);

@@ -147,7 +147,10 @@ static int keep_line(struct pl_request *request)
                : pl_line_read(pl_buf_view(&request->text), &request->line, NULL);
 }
 
-/* Most reads do, so they use the input's bytes. In a ring, those of a node that does not lead may become RPCs. */
+/*
+ * Most reads do, so they use the input's bytes. A leader's may wait for a confirmation. In a ring, those of any other node may become
+ * RPCs.
+ */
 static bool ends_at_once(const struct pl_request *request)
 {
     const struct pl_verb *verb = request->line.verb;
@@ -160,7 +163,8 @@ static bool ends_at_once(const struct pl_request *request)
         return false;
     if ((is_verb(request, PL_VERB_QUERY) || is_verb(request, PL_VERB_SCAN)) && request->may_be_cold)
         return false;
-    if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
+    if (request->loop->role != NULL &&
+        (pl_role_is_ring(request->loop->role) || pl_role_lead_term(request->loop->role) != 0))
         return false;
     return verb->kind == PL_VERB_OPERATION && pl_operation_kind(verb->operation) == PL_OPERATION_READ &&
            !is_verb(request, PL_VERB_BATCH) && !is_verb(request, PL_VERB_COUNT) &&
@@ -258,7 +262,7 @@ static void operation_done(struct pl_operation *op)
         request->done(request);
 }
 
-/* As in pl_request_run(), a lease may end between two rows. */
+/* As in pl_request_run(), the lead may end between two rows. */
 static void resume(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
@@ -340,7 +344,7 @@ static bool run_operation(struct pl_request *request)
     }
     own_operation(request);
     op->asked.deferrable = request->deferrable;
-    op->resume = request->may_be_cold && request->kept ? resume : NULL;
+    op->resume = (request->may_be_cold || op->name == PL_OP_BATCH_GET) && request->kept ? resume : NULL;
     op->sequence =
         request->is_from_node ? pl_rpc_server_sequence(request->owner, op->name) : request->sequence;
     return pl_router_run(pl_request_router(request), op) && !goes_on_counting(request);
@@ -434,7 +438,7 @@ static bool run(struct pl_request *request)
     return pl_line_handler_of(request->line.verb)->run(request);
 }
 
-/* A lease may end between two rows. */
+/* The lead may end between two rows. */
 bool pl_request_run(struct pl_request *request)
 {
     size_t before_rows = request->rows->len;

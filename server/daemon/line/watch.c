@@ -40,7 +40,7 @@ static int look(struct pl_request *request, struct pl_port *port, struct pl_watc
     if (replica == NULL)
         return PL_ENOTLEADER;
     source = (struct pl_watch_source){ .invalidations = replica->invalidations,
-                                       .lease = replica->lease,
+                                       .lead = replica->lead,
                                        .clock = replica->clock,
                                        .random = pl_random_system(),
                                        .partition_count = pl_node_partition_count(node),
@@ -160,24 +160,62 @@ static int find_port(struct pl_loop *loop, uint16_t group, struct pl_port **out)
     return *out == NULL ? PL_ENOMEM : pl_port_attach(*out);
 }
 
+/* In the arena of the request's operation, which waits for the confirmation. */
+struct arrival {
+    struct pl_watch_question question;
+    struct pl_port *port;
+};
+
+/* True: the request has its reply. */
+static bool answer_or_wait(struct pl_request *request, struct arrival *arrival, int rc)
+{
+    struct pl_watch_question *question = &arrival->question;
+
+    if (rc == 0)
+        rc = question->waits ? begin_to_wait(request, arrival->port, question)
+                             : look(request, arrival->port, question);
+    set_result(request, question->group, rc);
+    return rc != 0 || !question->waits;
+}
+
+static void confirmed(struct pl_operation *op)
+{
+    struct pl_request *request = pl_container_of(op, struct pl_request, op);
+    struct arrival *arrival = op->owner;
+
+    arrival->port->users--;
+    request->loop->touched = true;
+    if (answer_or_wait(request, arrival, op->reply.rc))
+        request->done(request);
+}
+
+/* A cache relies on a reply only for the time up to its question, so one confirmation serves the whole wait. */
+static bool confirm(struct pl_request *request, struct arrival *arrival)
+{
+    request->op.owner = arrival;
+    request->op.done = confirmed;
+    if (pl_router_confirm(arrival->port->router, &request->op))
+        return answer_or_wait(request, arrival, request->op.reply.rc);
+    arrival->port->users++;
+    return false;
+}
+
 bool pl_watch_run(struct pl_request *request)
 {
-    struct pl_watch_question question;
+    struct arrival *arrival = pl_arena_zalloc(&request->op.arena, 1, sizeof *arrival);
     struct pl_reason why;
-    struct pl_port *port;
     int rc;
 
     why.text[0] = '\0';
-    rc = pl_watch_question_read(request->line.word, &request->op.arena, &question, &why);
+    rc = arrival == NULL
+             ? PL_ENOMEM
+             : pl_watch_question_read(request->line.word, &request->op.arena, &arrival->question, &why);
     if (rc == 0 && request->authenticated != NULL)
-        rc = keep_readable(request, &question, &why);
+        rc = keep_readable(request, &arrival->question, &why);
     if (rc != 0) {
         pl_operation_fail(&request->op, rc, &why);
         return true;
     }
-    rc = find_port(request->loop, question.group, &port);
-    if (rc == 0)
-        rc = question.waits ? begin_to_wait(request, port, &question) : look(request, port, &question);
-    set_result(request, question.group, rc);
-    return rc != 0 || !question.waits;
+    rc = find_port(request->loop, arrival->question.group, &arrival->port);
+    return rc == 0 ? confirm(request, arrival) : answer_or_wait(request, arrival, rc);
 }

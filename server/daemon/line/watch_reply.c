@@ -171,19 +171,18 @@ static void filter_scopes(struct look *look)
     look->scopes.len = kept;
 }
 
-static bool holds_lease(const struct look *look)
+static bool still_leads(const struct look *look)
 {
-    return look->source->lease == NULL ||
-           pl_lease_holds(look->source->lease, look->term, &look->source->clock);
+    return look->source->lead == NULL || pl_lead_lasts(look->source->lead, look->term);
 }
 
-/* Ownership and the lease are checked after the buffer is read, because only that proves that nobody else has written. */
+/* Ownership and the term are checked after the buffer is read, because only that proves that nobody else has written. */
 static int read_replica(struct look *look)
 {
     const struct pl_watch_source *source = look->source;
     int rc;
 
-    if (!holds_lease(look))
+    if (!still_leads(look))
         return PL_ENOTLEADER;
     look->tables = source->tables(source->state);
     find_ids(look);
@@ -192,7 +191,7 @@ static int read_replica(struct look *look)
         rc = pl_invalidations_read(source->invalidations, &look->read, &look->scopes);
     if (rc == 0)
         rc = source->ownership(source->state, &look->ownership);
-    return rc != 0 || holds_lease(look) ? rc : PL_ENOTLEADER;
+    return rc != 0 || still_leads(look) ? rc : PL_ENOTLEADER;
 }
 
 /* ---- the reply ---- */
@@ -302,7 +301,7 @@ int pl_watch_reply(const struct pl_watch_source *source, struct pl_watch_questio
 {
     struct look look = { .source = source,
                          .question = question,
-                         .term = source->lease == NULL ? 1 : pl_lease_term(source->lease),
+                         .term = source->lead == NULL ? 1 : pl_lead_term(source->lead),
                          .read = { .position = question->after,
                                    .count_max = SCOPES_MAX,
                                    .now_ns = pl_clock_monotonic_ns(&source->clock),

@@ -5,7 +5,7 @@
 #include "engine/execute/invalidations.h"
 #include "engine/records/ownership.h"
 #include "model/tables.h"
-#include "storage/raft/lease.h"
+#include "storage/raft/lead.h"
 
 /**
  * The origin's side of WATCH, without waiting: what a cache asks of one group, and the reply. daemon/cache/watch.h is the other side.
@@ -29,10 +29,10 @@ struct pl_watch_question {
 int pl_watch_question_read(struct pl_bytes json, struct pl_arena *arena, struct pl_watch_question *out,
                            struct pl_reason *why);
 
-/** The replica that answers. */
+/** The replica that answers. Its lead was confirmed after the question arrived. */
 struct pl_watch_source {
     struct pl_invalidations *invalidations;
-    const struct pl_lease *lease; /* NULL on a single server */
+    const struct pl_lead *lead; /* NULL on a single server */
     struct pl_clock clock;
     struct pl_random random;
     char database[33]; /* its id, in hexadecimal */
@@ -51,8 +51,8 @@ enum pl_watch_outcome {
 };
 
 /**
- * Append the reply, unless the question waits and there is nothing to report. Returns the outcome, or PL_ENOTLEADER without the
- * leader's lease, PL_ENOMEM, PL_EIO or PL_ECORRUPT.
+ * Append the reply, unless the question waits and there is nothing to report. Returns the outcome, or PL_ENOTLEADER if the replica
+ * does not lead, PL_ENOMEM, PL_EIO or PL_ECORRUPT.
  */
 int pl_watch_reply(const struct pl_watch_source *source, struct pl_watch_question *question,
                    struct pl_buf *out);

@@ -282,8 +282,8 @@ static void repeat_beat(struct pl_contact *contact, const struct pl_beat *beat)
 
 /*
  * A long message takes long on a slow link, and the leaders' heartbeats wait behind it. As long as bytes of it come, the last
- * heartbeats are heard again, of the leaders that were alive when it began. They have their old clock values, so that no
- * lease grows by them.
+ * heartbeats are heard again, of the leaders that were alive when it began. They have their old clock values, so that they
+ * confirm no read.
  */
 static void hear_part(struct pl_contact *contact)
 {

@@ -120,7 +120,7 @@ void pl_peers_take_back(struct pl_peers *peers, struct pl_group_message *message
 /**
  * The beat. A script may hold the shard's thread for long, and the others must not take that for death. While this was called
  * within the last 5 s with the term in which the shard leads (pl_group_lead_term()), its last heartbeats are repeated for it. They
- * have their old clock value, so that no lease grows by it. 0: it does not lead, or hands over. Call it before each turn of
+ * have their old clock value, so that they confirm no read. 0: it does not lead, or hands over. Call it before each turn of
  * the shard, on its thread. `member` is its id in its group.
  */
 void pl_peers_beat(struct pl_peers *peers, uint16_t member, uint64_t lead_term);

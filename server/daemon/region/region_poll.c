@@ -68,12 +68,16 @@ static bool was_in_vain(struct pl_region_poll *read)
     return is_same;
 }
 
+static bool waits_again(struct pl_region_poll *read)
+{
+    return was_in_vain(read) && pl_long_poll_begin(&read->poll);
+}
+
 /* False: the attempt has the reply. Otherwise it is set aside, or the poll waits. */
 static bool run_attempt(struct pl_region_poll *read)
 {
     read->sight = look(read, pl_attachment_replica(read->poll.port->attachment));
-    return !pl_router_run(read->poll.port->router, &read->attempt) ||
-           (was_in_vain(read) && pl_long_poll_begin(&read->poll));
+    return !pl_router_run(read->poll.port->router, &read->attempt) || waits_again(read);
 }
 
 /* Frees `read`. */
@@ -108,6 +112,14 @@ static void loaded(struct pl_operation *attempt)
         finish(read);
 }
 
+static void confirmed(struct pl_operation *attempt)
+{
+    struct pl_region_poll *read = pl_container_of(attempt, struct pl_region_poll, attempt);
+
+    if (!waits_again(read))
+        finish(read);
+}
+
 /* As run_attempt(). What a poll finds after a wait was just written, so only the first attempt may be cold. */
 static bool begin_attempt(struct pl_region_poll *read)
 {
@@ -117,6 +129,7 @@ static bool begin_attempt(struct pl_region_poll *read)
     attempt->asked.run = read->op->asked.run;
     attempt->reply.rc = pl_region_request_write(&read->request, attempt);
     attempt->resume = read->has_read ? NULL : loaded;
+    attempt->done = confirmed;
     return attempt->reply.rc == 0 && run_attempt(read);
 }
 
@@ -160,18 +173,16 @@ static struct pl_region_poll *new_read(struct pl_port *port, struct pl_operation
     return read;
 }
 
-struct pl_region_poll *pl_region_poll_run(struct pl_port *port, struct pl_operation *op)
+bool pl_region_poll_run(struct pl_port *port, struct pl_operation *op, struct pl_region_poll **out)
 {
     struct pl_region_poll *read = new_read(port, op);
 
-    if (read == NULL) {
-        bool is_complete = pl_router_run(port->router, op);
-
-        PL_ASSERT(is_complete); /* it may not be set aside, and waits for no lock */
-        return NULL;
-    }
+    if (out != NULL)
+        *out = read;
+    if (read == NULL)
+        return pl_router_run(port->router, op);
     if (begin_attempt(read))
-        return read;
+        return false;
     (void)take_reply(read);
-    return NULL;
+    return true;
 }

@@ -10,10 +10,13 @@
  */
 struct pl_region_poll;
 
-/** NULL: `op` has its reply. Otherwise `op->done` is called once, later, and the result is good until then. */
-struct pl_region_poll *pl_region_poll_run(struct pl_port *port, struct pl_operation *op);
+/**
+ * True: `op` has its reply. Otherwise `op->done` is called once, later, and `*out` is good until then. It is NULL if `op` waits only
+ * for a confirmation of the lead. `out` may be NULL.
+ */
+bool pl_region_poll_run(struct pl_port *port, struct pl_operation *op, struct pl_region_poll **out);
 
-/** Stop waiting: `op->done` is called now, or as soon as the disk has answered. It may be called again until then. */
+/** Stop waiting: `op->done` is called now, or as soon as the disk and a majority have answered. It may be called again until then. */
 void pl_region_poll_end(struct pl_region_poll *read);
 
 #endif

@@ -48,7 +48,7 @@ static bool set_out(struct trip *trip, const struct pl_link *client)
     enum pl_forward_form form = pl_forward_choose(loop, op, PL_FORWARD_FOR_REGION);
 
     if (form == PL_RUN_HERE)
-        return op->name == PL_OP_REGION_READ ? pl_region_poll_run(loop->meta, op) == NULL
+        return op->name == PL_OP_REGION_READ ? pl_region_poll_run(loop->meta, op, NULL)
                                              : pl_router_run(loop->router, op);
     if (form == PL_SEND_LEGS)
         return pl_scatter_run(loop, op, client, false);

@@ -114,7 +114,7 @@ bool pl_rpc_client_close(struct pl_rpc_client *rpc_client)
 bool pl_rpc_client_needs_leader(const struct pl_operation *op)
 {
     bool needs = pl_operation_kind(op->name) != PL_OPERATION_READ || op->name == PL_OP_TRANSACT_GET ||
-                 op->asked.consistent || op->asked.needs_lease || op->asked.waits_for_locks;
+                 op->asked.consistent || op->asked.needs_leader || op->asked.waits_for_locks;
 
     for (uint32_t i = 0; i < op->child_count && !needs; i++)
         needs = op->children[i].asked.consistent;

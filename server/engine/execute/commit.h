@@ -37,6 +37,7 @@ struct pl_commit {
     /* Of a CALL. */
     struct pl_direct_runner *direct; /* not NULL: the shard runs the function with this (direct.h) */
     struct pl_wait *wait;            /* NULL unless it may wait (wait.h) */
+    uint64_t term;                   /* in which a worker's run has begun; 0: outside a cluster */
     bool is_current;                 /* nothing was written since the run, so the read set is valid */
     bool is_discarded;               /* see pl_commit_discard() */
 

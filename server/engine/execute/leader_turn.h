@@ -14,10 +14,12 @@ struct pl_leader_turn {
     bool is_blocked;  /* by a barrier: no transaction may be prepared or committed */
     bool is_stopping; /* every deadline has passed */
 
-    /** True if a change may be appended now, and if the lease proves that what the view lacks does not exist. */
+    /** True if a change may be appended now. */
     bool (*may_write)(const struct pl_leader_turn *turn);
     /** What was read through the view may be told to another group when this batch is applied. */
     uint64_t (*newest_batch)(const struct pl_leader_turn *turn);
+    /** The same for an answer that a later leader's changes would make wrong, such as that a record does not exist. */
+    uint64_t (*confirming_batch)(const struct pl_leader_turn *turn);
 };
 
 /** A loop on the shard's thread stops after so long, if it can (docs/internals/scheduling.md). */

@@ -7,7 +7,7 @@
 #include "engine/records/sequence.h"
 #include "storage/store/state.h"
 
-/** What a REGION_READ reads from. The caller sees to the lease and the ownership. */
+/** What a REGION_READ reads from. The caller sees to the lead and the ownership. */
 struct pl_region_source {
     struct pl_snapshot *snapshot; /* renewed after `tables` were taken */
     const struct pl_tables *tables;

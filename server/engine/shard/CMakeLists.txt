@@ -19,6 +19,7 @@ add_library(pl_engine_shard STATIC
   commit.c
   commit_pause.c
   clock_jump.c
+  confirmation.c
   cross_group.c
   direct.c
   direct_queue.c

@@ -284,12 +284,12 @@ static bool has_more_to_apply(const struct pl_shard *shard)
            (pl_shard_unflushed_bytes(shard) < unflushed_bytes_max(shard) && pl_shard_memory_has_room(shard));
 }
 
-/* What it saw is applied, and either this node still leads for sure or a later entry has proved that it did. */
+/* What it saw is applied, and either a round or a later entry has proved that this node led when it saw that. */
 static bool may_conclude(const struct pl_shard *shard, const struct pl_batch *batch)
 {
     if (batch->after > shard->applier->applied.entry)
         return false;
-    return batch->operations.first == NULL || pl_shard_may_answer(shard) ||
+    return batch->ticket == 0 || pl_shard_is_confirmed(shard, batch->ticket) ||
            pl_group_applicable(shard->group) > batch->after;
 }
 

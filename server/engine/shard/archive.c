@@ -306,6 +306,8 @@ static int begin(struct pl_shard *shard, struct pl_archive_call *call, struct pl
 
 static int step(struct pl_shard *shard, struct pl_archive_call *call, struct pl_reason *why)
 {
+    if (!pl_shard_is_confirmed(shard, call->ticket))
+        return PL_ARCHIVE_WAITS;
     if (call->request.addressee == PL_ARCHIVE_TO_META)
         return list_nodes(shard, call->request.group, &call->reply.groups, why);
     if (call->phase == PL_ARCHIVE_STAMPED) {
@@ -315,7 +317,7 @@ static int step(struct pl_shard *shard, struct pl_archive_call *call, struct pl_
                    ? pl_shard_read_log(shard, call->request.cursor, chunk_bytes_of(call), &call->reply, why)
                    : 0;
     }
-    if (!pl_shard_may_answer(shard) ||
+    if (!pl_shard_is_in_office(shard) ||
         (call->request.action != PL_ARCHIVE_INFO && !pl_shard_pipeline_has_room(shard)))
         return PL_ARCHIVE_WAITS;
     if (call->phase == PL_ARCHIVE_NEW)
@@ -333,6 +335,8 @@ int pl_shard_step_archive(struct pl_shard *shard, struct pl_archive_call *call, 
                                          why);
     if (call->phase == PL_ARCHIVE_NEW)
         call->term = pl_shard_lead_term(shard);
+    if (call->ticket == 0)
+        call->ticket = pl_group_take_ticket(shard->group);
     if (!pl_shard_leads(shard) || call->term != pl_shard_lead_term(shard))
         return PL_ENOTLEADER;
     pl_shard_drop_view(shard);

@@ -8,7 +8,8 @@
 /**
  * A leader's answer to one request of the archiver. The shard keeps nothing between two steps, so a call may be dropped at any time.
  * Each request but INFO and ANNOUNCE ends with a stamp, and is answered when that is synced and applied. So a reply
- * shows nothing that could still be lost, and the log of an idle group reaches the present.
+ * shows nothing that could still be lost, and the log of an idle group reaches the present. Some replies have no stamp, so each
+ * request begins with a confirmation of the lead (confirmation.h).
  *
  *     step ─▸ (read_page ─▸ step) ─▸ the stamp ┄▸ step ─▸ the reply
  *
@@ -20,7 +21,7 @@ struct pl_archive_call {
     struct pl_archive_reply reply;
 
     enum { PL_ARCHIVE_NEW, PL_ARCHIVE_READING, PL_ARCHIVE_STAMPED } phase;
-    uint64_t term, batch;
+    uint64_t term, ticket, batch;
 };
 
 enum {

@@ -56,7 +56,27 @@ int pl_shard_unblock(struct pl_shard *shard, struct pl_shard_barrier *barrier)
     while (*at != barrier)
         at = &(*at)->next;
     *at = barrier->next;
-    return pl_shard_may_answer(shard) ? check_unchanged(shard, barrier) : PL_ENOTLEADER;
+    return check_unchanged(shard, barrier);
+}
+
+static void confirmed(struct pl_shard *shard, struct pl_confirmation *confirmation, int rc)
+{
+    struct pl_shard_barrier *barrier = pl_container_of(confirmation, struct pl_shard_barrier, confirmation);
+
+    barrier->ready(shard, barrier,
+                   rc == 0 && pl_shard_lead_term(shard) != barrier->term ? PL_ENOTLEADER : rc);
+}
+
+/* A successor would not have been blocked. */
+void pl_shard_end_barrier(struct pl_shard *shard, struct pl_shard_barrier *barrier)
+{
+    int rc = pl_shard_unblock(shard, barrier);
+
+    barrier->confirmation.done = confirmed;
+    if (rc == 0)
+        pl_shard_confirm(shard, &barrier->confirmation);
+    else
+        barrier->ready(shard, barrier, rc);
 }
 
 /* What has ended the wait may itself be a change that is not applied yet. */

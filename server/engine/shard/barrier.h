@@ -2,7 +2,7 @@
 #ifndef PL_ENGINE_SHARD_BARRIER_H
 #define PL_ENGINE_SHARD_BARRIER_H
 
-#include "engine/shard/shard.h"
+#include "engine/shard/confirmation.h"
 
 /**
  * A leader's side of the barrier that makes the snapshots of several groups consistent (daemon/backup/ring_snapshot.h). Each round
@@ -11,7 +11,7 @@
  *     block     ┄▸ `ready`: all earlier changes are applied, and the transactions that the group has committed are resolved
  *     catch up  ┄▸ `ready`: its queued index entries have arrived, except in queues that lag
  *     snapshot     the caller takes one between two turns
- *     unblock      confirms
+ *     end       ┄▸ `ready`: the group was blocked all the time, and a majority has confirmed that this node has led it
  *
  * While it is blocked, the shard evaluates no write, prepares and commits no transaction, runs no maintenance, and neither
  * hands off nor gains a partition. Reads, resolves and the delivery of index entries go on. The block ends by itself after
@@ -22,13 +22,12 @@
  */
 enum {
     PL_BARRIER_MS = 500,
-    PL_BARRIER_LONG_MS =
-        3000, /* under load the rounds take about nine round trips, and the lease allows 270 ms for each */
+    PL_BARRIER_LONG_MS = 3000, /* under load the rounds take about nine round trips */
     PL_BARRIER_MS_MAX = 15000,
 };
 
 struct pl_shard_barrier {
-    /** Called exactly once for each of the first two rounds, in a later turn. Fails as pl_shard_unblock(). */
+    /** Called exactly once for each of the first two rounds, in a later turn, and for the end. Fails as pl_shard_unblock(). */
     void (*ready)(struct pl_shard *shard, struct pl_shard_barrier *barrier, int rc);
     bool is_long; /* set by the caller, with `ready` */
     bool
@@ -36,6 +35,7 @@ struct pl_shard_barrier {
 
     /* Private. */
     struct pl_shard_barrier *next;
+    struct pl_confirmation confirmation;
     uint64_t term, since_ns, batch, catalog_version;
     uint64_t progress_ns, work_left; /* see note_progress() */
     bool is_waiting;                 /* `ready` is due */
@@ -51,10 +51,16 @@ int pl_shard_block(struct pl_shard *shard, struct pl_shard_barrier *barrier);
 int pl_shard_catch_up(struct pl_shard_barrier *barrier);
 
 /**
- * Call this while no `ready` is due. Returns 0 if the group was blocked until now, which needs the lease. Otherwise
+ * Call this while no `ready` is due. Returns 0 if the shard was blocked until now. Otherwise
  * PL_ENOTLEADER, PL_EINUSE if the catalog has changed, or PL_ECLOSED if the time was up.
  */
 int pl_shard_unblock(struct pl_shard *shard, struct pl_shard_barrier *barrier);
+
+/**
+ * Like pl_shard_unblock(), for a snapshot that will be used. The result comes through `ready`, perhaps at once, and the shard keeps
+ * `barrier` until then. Writes go on meanwhile. Call this between two turns.
+ */
+void pl_shard_end_barrier(struct pl_shard *shard, struct pl_shard_barrier *barrier);
 
 /** At the beginning of a turn: call `ready`, and end blocks. True if any is left. */
 bool pl_shard_keep_barriers(struct pl_shard *shard);

@@ -65,7 +65,7 @@ void pl_batch_add_operation(struct pl_batch *batch, struct pl_operation *op)
 
 bool pl_batch_is_empty(const struct pl_batch *batch)
 {
-    return batch->change_count == 0 && batch->operation_count == 0;
+    return batch->change_count == 0 && batch->operation_count == 0 && !batch->needs_confirmation;
 }
 
 void pl_batch_fail_after_lost_lead(struct pl_batch *batch, int rc)

@@ -30,6 +30,7 @@ struct pl_batch {
     size_t delivery_count;    /* messages of other groups whose index entries are among the changes */
     struct pl_tables *tables; /* the set to be published when applied; NULL: as before. One reference */
     bool must_sync;           /* sync it in every sync mode: it holds a checkpoint's record */
+    bool needs_confirmation;  /* a majority must confirm the lead before it counts as applied */
     uint64_t end;             /* journal position behind it, once sealed */
 
     /* In a cluster, once sealed. */
@@ -37,6 +38,7 @@ struct pl_batch {
     uint64_t after; /* the newest entry then: it has seen no later one */
     uint64_t term;
     uint64_t closed_ns;
+    uint64_t ticket;  /* for that confirmation, if it has no entry; else 0 */
     uint64_t lost_ns; /* when the node lost the lead before the batch was applied; 0: it has not */
 };
 

@@ -51,16 +51,19 @@ static bool may_write(const struct pl_leader_turn *turn)
 {
     struct pl_shard *shard = turn->writer.state;
 
-    return !shard->is_paused && shard->cross_group->unloaded == 0 && pl_shard_may_answer(shard) &&
+    return !shard->is_paused && shard->cross_group->unloaded == 0 && pl_shard_is_in_office(shard) &&
            pl_shard_check_writable(shard) == 0 && pl_shard_memory_has_room(shard) &&
            pl_shard_pipeline_has_room(shard);
 }
 
 static uint64_t newest_batch(const struct pl_leader_turn *turn)
 {
-    const struct pl_batch *gathering = pl_shard_gathering(turn->writer.state);
+    return pl_shard_changed_batch(turn->writer.state);
+}
 
-    return gathering->number - (gathering->change_count == 0);
+static uint64_t confirming_batch(const struct pl_leader_turn *turn)
+{
+    return pl_shard_confirming_batch(turn->writer.state);
 }
 
 static bool leads(const struct pl_shard *shard)
@@ -79,7 +82,8 @@ static struct pl_leader_turn turn_of(struct pl_shard *shard)
                                     .is_blocked = shard->barriers != NULL,
                                     .is_stopping = shard->cross_group->is_stopping,
                                     .may_write = may_write,
-                                    .newest_batch = newest_batch };
+                                    .newest_batch = newest_batch,
+                                    .confirming_batch = confirming_batch };
 }
 
 static void set_crossing(struct pl_shard *shard, bool crosses)
@@ -240,7 +244,7 @@ void pl_shard_lose_cross_group(struct pl_shard *shard)
         return;
     x->is_loaded = false;
     x->unloaded = 0;
-    pl_lock_table_set_incomplete(x->locks, true); /* a shard that has failed may still have its lease */
+    pl_lock_table_set_incomplete(x->locks, true); /* a shard that has failed may still serve reads */
     pl_coordinator_lose_lead(x->coordinator);
     pl_participant_lose_lead(x->participant);
     pl_outbox_give_up(x->outbox, PL_OUTBOX_ALL);
@@ -258,7 +262,8 @@ int pl_shard_load_cross_group(struct pl_shard *shard)
 
     pl_shard_lose_cross_group(shard);
     x->is_loaded = true;
-    pl_lock_table_set_incomplete(x->locks, false); /* nobody reads consistently before the lease is granted */
+    pl_lock_table_set_incomplete(x->locks,
+                                 false); /* nobody reads consistently before the lead is published */
     if (!shard->is_spread && pl_shard_catalog(shard)->tables->catalog_version == 0)
         return 0;
     set_crossing(shard, true);

@@ -19,6 +19,7 @@
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
@@ -263,6 +264,13 @@ int pl_shard_begin_evaluation(struct pl_shard *shard, struct pl_operation *op)
     return rc;
 }
 
+/* The batch's confirmation also vouches for reads that are not validated, but only for those of this term. */
+static bool has_run_in_other_term(const struct pl_shard *shard, const struct pl_operation *op)
+{
+    return shard->member && op->name == PL_OP_CALL && op->plan.commit->term != 0 &&
+           op->plan.commit->term != pl_shard_lead_term(shard);
+}
+
 void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc;
@@ -275,7 +283,7 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
         pl_shard_fetch(shard, op);
         return;
     }
-    rc = pl_shard_begin_evaluation(shard, op);
+    rc = has_run_in_other_term(shard, op) ? PL_ENOTLEADER : pl_shard_begin_evaluation(shard, op);
     if (rc != 1)
         pl_shard_evaluate(shard, op, rc);
 }

@@ -123,8 +123,8 @@ static bool owns(const struct pl_writer *writer, const struct pl_ownership *appl
     return pl_writer_owns(writer, partition) && pl_ownership_epoch(applied, partition) != 0;
 }
 
-/* With NULL for `applied`, the read stays unanswered. */
-static void serve_read(struct pl_peek *peek, const struct pl_writer *writer,
+/* With NULL for `applied`, the read stays unanswered. Returns whether it is a query. */
+static bool serve_read(struct pl_peek *peek, const struct pl_writer *writer,
                        const struct pl_ownership *applied, struct pl_fields *in, struct pl_buf *out)
 {
     bool is_query = pl_fields_take_bool(in);
@@ -143,6 +143,7 @@ static void serve_read(struct pl_peek *peek, const struct pl_writer *writer,
         pl_buf_append_bytes(out, item.bytes);
     pl_fields_end_sized(out, begun);
     pl_fields_put(out, rc == 0, 1);
+    return is_query;
 }
 
 void pl_fetches_serve(struct pl_fetches *fetches, const struct pl_leader_turn *turn, uint16_t from,
@@ -153,7 +154,7 @@ void pl_fetches_serve(struct pl_fetches *fetches, const struct pl_leader_turn *t
     struct pl_run_budget budget = { .work_left = SERVED_WORK_MAX };
     struct pl_fields in = { .rest = body };
     struct pl_ownership applied;
-    bool can_read;
+    bool can_read, has_query = false;
 
     pl_fields_put(&rpcs->message, pl_fields_take_u64(&in), 8);
     can_read = pl_fields_take_u64(&in) == writer->catalog->tables->catalog_version &&
@@ -161,11 +162,11 @@ void pl_fetches_serve(struct pl_fetches *fetches, const struct pl_leader_turn *t
                pl_peek_begin(&fetches->peek, writer->view->snapshot, writer->partition_count, *writer->clock,
                              &budget) == 0;
     while (pl_fields_remain(&in))
-        serve_read(&fetches->peek, writer, can_read ? &applied : NULL, &in, &rpcs->message);
+        has_query |= serve_read(&fetches->peek, writer, can_read ? &applied : NULL, &in, &rpcs->message);
     if (in.failed)
         pl_buf_clear(&rpcs->message);
-    else
-        pl_rpc_queue_send(rpcs, from, PL_MESSAGE_FETCHED, 0);
+    else /* the commit validates items, and so confirms them */
+        pl_rpc_queue_send(rpcs, from, PL_MESSAGE_FETCHED, has_query ? turn->confirming_batch(turn) : 0);
 }
 
 /* ---- the end of a wait -------------------------------------------------------------------------------- */

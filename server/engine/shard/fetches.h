@@ -31,7 +31,7 @@ struct pl_shard;
 /** Take a discarded call whose reads are due. Later a direct call is queued again, and any other is finished with PL_ECONFLICT. */
 void pl_fetches_begin(struct pl_fetches *fetches, struct pl_shard *shard, struct pl_operation *call);
 
-/** Answer a FETCH. The turn must allow writes, so that the lease holds. What is malformed is dropped. */
+/** Answer a FETCH. The turn must allow writes. What is malformed is dropped. */
 void pl_fetches_serve(struct pl_fetches *fetches, const struct pl_leader_turn *turn, uint16_t from,
                       struct pl_bytes body);
 

@@ -768,14 +768,14 @@ void pl_shard_answer_about_gap(struct pl_shard *shard, struct pl_bytes body)
     struct pl_history_gap gap;
     struct pl_buf rpc = { 0 };
 
-    if (in.failed || !pl_shard_may_answer(shard))
+    if (in.failed || !pl_shard_leads(shard))
         return;
     gap = find_unstored_gap(shard, history_id, at_ms);
     pl_group_rpc_write_head(&rpc, PL_GROUP_RPC_TELL_GAP, (uint16_t)shard->options.number);
     pl_fields_put(&rpc, question, 8);
     pl_fields_put(&rpc, (uint64_t)gap.after_ms, 8);
     pl_fields_put(&rpc, (uint64_t)gap.before_ms, 8);
-    pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &rpc);
+    pl_rpc_queue_add_after(&shard->rpcs, PL_META_GROUP, &rpc, pl_shard_confirming_batch(shard));
 }
 
 void pl_shard_take_gap_answer(struct pl_shard *shard, uint16_t from, struct pl_bytes body)

@@ -10,6 +10,7 @@
 #include "engine/execute/invalidations.h"
 #include "engine/execute/transact.h"
 #include "engine/records/counters.h"
+#include "engine/shard/confirmation.h"
 #include "engine/shard/direct_queue.h"
 #include "engine/shard/heads.h"
 #include "engine/shard/history_gaps.h"
@@ -68,6 +69,7 @@ struct pl_shard {
     /* The parts. */
     struct pl_gap_watch gap_watch;
     struct pl_direct_queue direct;
+    struct pl_confirmations confirmations;
     struct pl_stamper stamper;
     uint64_t archive_watched_ns; /* archive_log.h */
     struct pl_archive_lag archive_lag;

@@ -21,7 +21,7 @@ enum { DECLINE_PAUSE_MS = 300, DECLINE_AGAIN_MS = 3000 };
 struct pl_leadership {
     bool leads;
     uint64_t lead_term;
-    struct pl_lease lease;
+    struct pl_lead lead;
     uint64_t declined_term; /* the last term in which it was elected but lacked the modules */
     uint64_t decline_ns;    /* when it starts to hand over in that term */
     uint32_t heir;          /* counts the voters to which pl_shard_leave() has offered the lead */
@@ -74,7 +74,7 @@ bool pl_shard_is_admitted(const struct pl_shard *shard)
 
 static void lose_lead(struct pl_shard *shard)
 {
-    pl_lease_end(&shard->leadership->lease);
+    pl_lead_publish(&shard->leadership->lead, 0, false);
     shard->leadership->leads = false;
     pl_shard_invalidate_catalog(shard); /* it may have changes that did not happen */
     pl_maintenance_reset(shard->maintenance);
@@ -175,7 +175,7 @@ static void note_readable(struct pl_shard *shard)
     }
 }
 
-/* Who reads under the lease must know the tables with which this node begins to lead. */
+/* Consistent reads must know the tables with which this node begins to lead. */
 static bool tables_are_known(const struct pl_shard *shard)
 {
     return pl_shard_tables_are_taken(shard) && pl_shard_catalog_is_applied(shard);
@@ -198,8 +198,8 @@ void pl_shard_heed_group(struct pl_shard *shard)
     note_readable(shard);
     PL_ASSERT(!shard->member || !leadership->leads ||
               pl_shard_applied(shard)->entry >= pl_group_lead_index(shard->group));
-    if (leadership->leads && (pl_lease_term(&leadership->lease) == term || tables_are_known(shard)))
-        pl_lease_grant(&leadership->lease, term, pl_group_lease_ns(shard->group));
+    if (leadership->leads && (pl_lead_term(&leadership->lead) == term || tables_are_known(shard)))
+        pl_lead_publish(&leadership->lead, term, !pl_shard_needs_confirmation(shard));
 }
 
 bool pl_shard_will_lead(const struct pl_shard *shard)
@@ -208,9 +208,10 @@ bool pl_shard_will_lead(const struct pl_shard *shard)
            !pl_shard_lacks_modules(shard);
 }
 
-bool pl_shard_may_answer(const struct pl_shard *shard)
+bool pl_shard_is_in_office(const struct pl_shard *shard)
 {
-    return shard->leadership->leads && pl_group_lease_ns(shard->group) > pl_shard_now_ns(shard);
+    return shard->leadership->leads &&
+           (!shard->member || pl_consensus_is_in_office(pl_group_consensus(shard->group)));
 }
 
 /* ---- for who drives it ------------------------------------------------------------------------------ */
@@ -291,10 +292,16 @@ int pl_shard_receive(struct pl_shard *shard, const struct pl_group_message *mess
     return rc;
 }
 
+/* A round begins as late as possible, so that it serves all tickets of the turn. */
 struct pl_group_message *pl_shard_take_messages(struct pl_shard *shard)
 {
-    struct pl_group_message *first = pl_shard_has_failed(shard) ? NULL : pl_group_take_messages(shard->group);
+    struct pl_group_message *first;
 
+    if (pl_shard_has_failed(shard))
+        return NULL;
+    if (shard->member && pl_consensus_wants_round(pl_group_consensus(shard->group)))
+        pl_group_begin_round(shard->group, pl_shard_now_ns(shard));
+    first = pl_group_take_messages(shard->group);
     for (struct pl_group_message **link = &first; *link != NULL;) {
         struct pl_group_message *message = *link;
         struct pl_consensus_message *head = &message->consensus;
@@ -416,8 +423,6 @@ bool pl_shard_leave(struct pl_shard *shard)
         leadership->heir++;
         leadership->leave_term = term;
     }
-    if (leadership->leads)
-        pl_shard_heed_group(shard); /* the lease is over */
     return true;
 }
 
@@ -452,7 +457,7 @@ struct pl_shard_role pl_shard_role(const struct pl_shard *shard)
 
     return (struct pl_shard_role){ .term = pl_group_term(shard->group),
                                    .leader = pl_group_leader(shard->group),
-                                   .lead_term = pl_lease_term(&leadership->lease),
+                                   .lead_term = pl_lead_term(&leadership->lead),
                                    .applied_entry = pl_shard_applied(shard)->entry,
                                    .behind_ms = leadership->leads ? 0 : behind_ms,
                                    .whole = !pl_shard_is_receiving(shard),
@@ -470,14 +475,15 @@ void pl_shard_learn_commit(struct pl_shard *shard, uint64_t term, uint64_t entry
 
 uint64_t pl_shard_beat(const struct pl_shard *shard)
 {
-    bool hands_over = pl_group_lease_ns(shard->group) == 0 || pl_shard_disk_health(shard) == PL_SHARD_FAILING;
+    bool hands_over = !pl_consensus_is_in_office(pl_group_consensus(shard->group)) ||
+                      pl_shard_disk_health(shard) == PL_SHARD_FAILING;
 
     return pl_shard_has_failed(shard) || hands_over ? 0 : pl_group_lead_term(shard->group);
 }
 
-const struct pl_lease *pl_shard_lease(const struct pl_shard *shard)
+const struct pl_lead *pl_shard_lead(const struct pl_shard *shard)
 {
-    return shard->member ? &shard->leadership->lease : NULL;
+    return shard->member ? &shard->leadership->lead : NULL;
 }
 
 void pl_shard_add_leadership_stats(const struct pl_shard *shard, struct pl_shard_stats *stats)
@@ -493,7 +499,7 @@ void pl_shard_add_leadership_stats(const struct pl_shard *shard, struct pl_shard
     stats->last_entry = pl_consensus_last(consensus);
     /* The start of a state transfer counts as applied before it is on disk. */
     stats->safe_entry = pl_consensus_promised(consensus) != UINT64_MAX ? 0 : pl_shard_applied(shard)->entry;
-    stats->lease_ns = pl_consensus_lease_ns(consensus);
+    stats->confirmed_ns = pl_consensus_confirmed(consensus);
     stats->forgetful = pl_consensus_forgetful(consensus);
     stats->forked = pl_consensus_forked(consensus);
     memcpy(stats->receipts, shard->leadership->receipts.each, sizeof stats->receipts);

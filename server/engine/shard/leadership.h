@@ -31,8 +31,8 @@ uint64_t pl_shard_lead_term(const struct pl_shard *shard);
 /** True if it is about to lead, so that operations should wait instead of being refused. */
 bool pl_shard_will_lead(const struct pl_shard *shard);
 
-/** True if it holds a lease, so that a reply about the present state may go out without a log entry of its own. */
-bool pl_shard_may_answer(const struct pl_shard *shard);
+/** True if it leads, and has told no other node to stand. This proves nothing to a reader: see confirmation.h. */
+bool pl_shard_is_in_office(const struct pl_shard *shard);
 
 /** False while this node may be an old copy of its directory, and must stay out of consensus. */
 bool pl_shard_is_admitted(const struct pl_shard *shard);

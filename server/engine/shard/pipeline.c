@@ -40,6 +40,7 @@ struct pl_pipeline {
     struct pl_batch *spare;
     uint64_t batch_number; /* the last one given out */
     uint64_t applied_batch;
+    uint64_t changed_batch; /* the last one to which this leader has added a change */
     uint64_t crowded_entry; /* this leader's last entry, if that was crowded; else 0 */
     struct pl_commit_pause pause;
     bool is_held_by_pause; /* at the last attempt to seal the gathering batch */
@@ -144,10 +145,39 @@ static bool anything_unapplied(const struct pl_shard *shard)
     return pipeline->gathering->change_count > 0 || pipeline->in_flight != NULL || pipeline->durable != NULL;
 }
 
+void pl_shard_hand_back(struct pl_shard *shard, struct pl_operation_queue operations)
+{
+    if (operations.first != NULL)
+        pl_operation_queue_append(&shard->pipeline->finished, operations.first, operations.last);
+}
+
+uint64_t pl_shard_changed_batch(const struct pl_shard *shard)
+{
+    return shard->pipeline->changed_batch;
+}
+
+uint64_t pl_shard_confirming_batch(struct pl_shard *shard)
+{
+    struct pl_batch *batch = shard->pipeline->gathering;
+
+    if (batch->change_count == 0 && !pl_shard_needs_confirmation(shard))
+        return shard->pipeline->changed_batch;
+    batch->needs_confirmation = true;
+    return batch->number;
+}
+
+/* A read that has waited for locks was confirmed before it came here. A call that will wait or run again tells nothing yet. */
+static bool tells_of_state(const struct pl_operation *op)
+{
+    return !op->plan.has_waited && op->reply.rc != PL_ECONFLICT && op->reply.rc != PL_EINPROGRESS;
+}
+
 /* A schema change that changes nothing may repeat one that the other groups still lack. */
 void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op)
 {
-    if (anything_unapplied(shard) || (shard->member && !pl_shard_may_answer(shard)))
+    if (shard->member && tells_of_state(op))
+        (void)pl_shard_confirming_batch(shard);
+    if (anything_unapplied(shard) || shard->pipeline->gathering->needs_confirmation)
         pl_batch_add_operation(shard->pipeline->gathering, op);
     else if (shard->is_spread && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         pl_shard_finish_when_synced(shard, op, pl_shard_catalog(shard)->tables->catalog_version);
@@ -227,6 +257,7 @@ static int append(struct pl_shard *shard, uint16_t partition, struct pl_bytes ch
     if (rc != 0)
         return rc;
     pl_batch_add_change(shard->pipeline->gathering, copy, partition, ++head->last);
+    shard->pipeline->changed_batch = shard->pipeline->gathering->number;
     rc = show_in_overlay(shard, copy);
     PL_ASSERT(rc == 0); /* room was reserved, and the bytes were made here */
     if (shard->crosses_groups)
@@ -328,6 +359,9 @@ static bool close_entry(struct pl_shard *shard)
             return false;
         shard->pipeline->crowded_entry = is_crowded ? batch->entry : 0;
     }
+    /* The commit of an entry is a confirmation too, so writes need no round. */
+    if (batch->entry == 0 && batch->needs_confirmation)
+        batch->ticket = pl_group_take_ticket(shard->group);
     /* One that only syncs the journal waits for no entry: what is the last one now may be cut. */
     batch->after = pl_batch_is_empty(batch) ? 0 : pl_group_last(shard->group);
     return true;
@@ -617,6 +651,7 @@ void pl_shard_lose_batches(struct pl_shard *shard)
     pl_inflight_clear(shard->inflight);
     pl_fronts_forget(&pipeline->fronts);
     drop_gathering(shard);
+    pipeline->changed_batch = 0;
     pipeline->crowded_entry = 0;
     pipeline->pause = (struct pl_commit_pause){ 0 };
     lose_batch(shard, pipeline->in_flight);

@@ -44,8 +44,20 @@ uint64_t pl_shard_attach_tables(struct pl_shard *shard, struct pl_tables *tables
  */
 void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
 
-/** The operation has its reply, which must wait until everything that it may have read is applied. */
+/** The operation has its reply, which must wait until everything that it may have read is applied, and the lead is confirmed. */
 void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op);
+
+/** Let pl_shard_take() return operations that the shard has not evaluated. */
+void pl_shard_hand_back(struct pl_shard *shard, struct pl_operation_queue operations);
+
+/** The number of the batch with this leader's newest change; 0: it has made none. */
+uint64_t pl_shard_changed_batch(const struct pl_shard *shard);
+
+/**
+ * The number of a batch whose application also proves that this node leads now (confirmation.h). That takes a round if the
+ * batch gets no change.
+ */
+uint64_t pl_shard_confirming_batch(struct pl_shard *shard);
 
 /** Another group's index entries have joined the gathering batch. A client of that group waits for them. */
 void pl_shard_count_delivery(struct pl_shard *shard);

@@ -267,7 +267,7 @@ static int complete_ring(struct pl_shard *shard, struct pl_ring *ring, struct pl
 
 int pl_shard_plan(struct pl_shard *shard, struct pl_ring_request *request, struct pl_planner_step *step)
 {
-    int refusal = pl_shard_may_answer(shard) ? pl_shard_check_writable(shard) : PL_ENOTLEADER, rc;
+    int refusal = pl_shard_is_in_office(shard) ? pl_shard_check_writable(shard) : PL_ENOTLEADER, rc;
 
     *step = (struct pl_planner_step){ .action = PL_PLAN_NOTHING };
     rc = complete_ring(shard, &request->ring, &step->text);

@@ -14,7 +14,7 @@
 #include "model/operation.h"
 #include "model/tables.h"
 #include "storage/raft/group.h"
-#include "storage/raft/lease.h"
+#include "storage/raft/lead.h"
 #include "storage/raft/receipts.h"
 #include "storage/raft/state_transfer.h"
 #include "storage/store/recovery.h"
@@ -290,7 +290,7 @@ enum pl_shard_health {
 struct pl_shard_role {
     uint64_t term;
     uint16_t leader;    /* in that term; 0: none is known */
-    uint64_t lead_term; /* in which this node evaluates writes, and reads under its lease; 0: it does not */
+    uint64_t lead_term; /* in which this node evaluates writes, and serves consistent reads; 0: it does not */
     uint64_t applied_entry;
     uint64_t behind_ms; /* since a follower last had all that was committed; UINT64_MAX: not yet */
     bool whole;         /* false: its state is still copied */
@@ -332,8 +332,8 @@ int pl_shard_complete_copy(struct pl_shard *shard, struct pl_buf *answer);
 /** PL_EINVALID: it is none, or from a cluster with another number of partitions. */
 int pl_shard_take_copy(struct pl_shard *shard, uint16_t from, struct pl_bytes answer, struct pl_reason *why);
 
-/** Strong reads go by it; NULL: a one-node database has no need of one. Lives as long as the shard. */
-const struct pl_lease *pl_shard_lease(const struct pl_shard *shard);
+/** For other threads. NULL on a single server. Lives as long as the shard. */
+const struct pl_lead *pl_shard_lead(const struct pl_shard *shard);
 
 /** 0, or why the shard takes no more writes until the next start. */
 int pl_shard_failed(const struct pl_shard *shard, const char **sentence);
@@ -405,7 +405,7 @@ struct pl_shard_stats {
     struct pl_log_status log;
     uint64_t term;
     uint64_t safe_entry;       /* the log here reaches this entry after any restart */
-    uint64_t lease_ns;         /* see pl_group_lease_ns() */
+    uint64_t confirmed_ns;     /* see pl_consensus_confirmed() */
     struct pl_members members; /* as of what is applied */
     bool leads;
     bool whole;              /* false: its state is still copied */

@@ -285,6 +285,6 @@ bool pl_shard_has_waiting(const struct pl_shard *shard)
 {
     return pl_shard_queue_length(shard) > 0 || pl_shard_pipeline_has_waiting(shard) ||
            pl_shard_has_hooks(shard) || pl_shard_has_next_stage(shard) ||
-           shard->gap_watch.questions != NULL ||
+           shard->gap_watch.questions != NULL || pl_shard_is_confirming(shard) ||
            (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
 }

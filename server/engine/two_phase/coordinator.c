@@ -380,7 +380,7 @@ static void delete_record(struct pl_coordinator *c, struct pl_leader_turn *turn,
         wake_at(c, t, turn->now_ns + DELETE_MS * PL_MS_NS);
 }
 
-/* A second prepare of a committed attempt has another id, and is aborted. */
+/* A second prepare of a committed attempt has another id, and is aborted. A deposed leader does not know its successor's attempts. */
 static void hear_inquiry(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t from,
                          struct pl_resolution *inquiry)
 {
@@ -393,7 +393,7 @@ static void hear_inquiry(struct pl_coordinator *c, const struct pl_leader_turn *
         return;
     inquiry->commits = share != NULL && pl_lock_id_equal(share->prepare, inquiry->prepare);
     inquiry->time_ms = share != NULL ? t->attempt.time_ms : 0;
-    pl_resolution_send(c->rpcs, from, PL_MESSAGE_RESOLVE, inquiry, turn->newest_batch(turn));
+    pl_resolution_send(c->rpcs, from, PL_MESSAGE_RESOLVE, inquiry, turn->confirming_batch(turn));
 }
 
 /* The next leader deletes the record after the resolves. The cleanup after a handoff deletes it too, which proves nothing. */

@@ -301,6 +301,15 @@ static void send_answer(struct pl_outbox_waiter *waiter, const struct pl_leader_
     free(answer);
 }
 
+/* A deposed leader lacks the locks that its successor has stored, and would take them for resolved. It knows those that it has made. */
+static uint64_t batch_for_answer(const struct pl_holds *holds, const struct pl_leader_turn *turn,
+                                 struct pl_lock_id prepare)
+{
+    bool is_own = prepare.group == holds->rpcs->group && prepare.term == turn->term;
+
+    return is_own ? turn->newest_batch(turn) : turn->confirming_batch(turn);
+}
+
 static void answer_commit(struct pl_holds *holds, const struct pl_leader_turn *turn, uint16_t to,
                           const struct pl_resolution *resolution)
 {
@@ -313,7 +322,7 @@ static void answer_commit(struct pl_holds *holds, const struct pl_leader_turn *t
                                .resolution = *resolution,
                                .to = to,
                                .term = turn->term,
-                               .batch = turn->newest_batch(turn) };
+                               .batch = batch_for_answer(holds, turn, resolution->prepare) };
     answer->resolution.is_owner = pl_writer_owns(&turn->writer, resolution->partition);
     if (!pl_outbox_await(holds->outbox, &answer->waiter, turn->now_ns))
         send_answer(&answer->waiter, turn);

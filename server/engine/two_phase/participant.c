@@ -250,6 +250,7 @@ static void answer(struct pl_participant *participant, const struct pl_leader_tu
 {
     struct pl_rpc_queue *rpcs = participant->options.rpcs;
     bool was_evaluated = prepared.result == PL_PREPARED_LOCKED || prepared.result == PL_PREPARED_REFUSED;
+    bool waits;
 
     prepared.attempt = waiter->prepare->attempt;
     prepared.part = waiter->prepare->part;
@@ -262,9 +263,12 @@ static void answer(struct pl_participant *participant, const struct pl_leader_tu
                           0); /* the commit follows in the same log */
         return;
     }
-    /* RETRY must not overtake the answer to an earlier copy of the same prepare. */
-    pl_rpc_queue_send(rpcs, waiter->from, PL_MESSAGE_PREPARED,
-                      was_evaluated || prepared.result == PL_PREPARED_RETRY ? turn->newest_batch(turn) : 0);
+    /*
+     * A prepare that only validates, or is refused, has no entry to prove that this node leads. RETRY must not overtake the
+     * answer to an earlier copy of the same prepare.
+     */
+    waits = was_evaluated || prepared.result == PL_PREPARED_RETRY;
+    pl_rpc_queue_send(rpcs, waiter->from, PL_MESSAGE_PREPARED, waits ? turn->confirming_batch(turn) : 0);
 }
 
 static bool grows(const struct pl_operation *op)

@@ -43,16 +43,20 @@ void pl_node_backup_leave(atomic_uint *count, bool is_whole)
 
 /* ---- the moment ------------------------------------------------------------------------------------- */
 
-/* On the shard's thread. A directory at rest is read as it is. */
+/* On the shard's thread. */
 static int open_source(struct pl_shard *shard, void *state)
 {
     struct pl_node_backup *backup = state;
     struct pl_node_backup_row *row = &backup->row;
 
-    if (backup->node->options.no_background_work || backup->allows_follower ||
-        pl_replica_is_newest(backup->host->replica))
-        return pl_backup_open(shard, pl_buf_view(&backup->table), &row->json, &backup->source, &row->why);
-    return PL_ENOTLEADER;
+    return pl_backup_open(shard, pl_buf_view(&backup->table), &row->json, &backup->source, &row->why);
+}
+
+/* A directory at rest is read as it is. */
+static bool has_all_writes(const struct pl_node_backup *backup)
+{
+    return backup->node->options.no_background_work || backup->allows_follower ||
+           pl_replica_confirm_lead(backup->host->replica) == 0;
 }
 
 static int open_offline(struct pl_node_backup *backup)
@@ -72,7 +76,7 @@ static int read_manifest(struct pl_node_backup *backup)
         return pl_reason_set(&row->why, PL_EINVALID,
                              "this node holds no replica: use another node's directory");
     row->rc = PL_ENOTLEADER;
-    if (backup->host != NULL)
+    if (backup->host != NULL && has_all_writes(backup))
         row->rc = pl_driver_call(backup->host->replica->driver, open_source, backup);
     if (row->rc == PL_EMOVED && backup->node->options.no_background_work)
         return open_offline(backup);

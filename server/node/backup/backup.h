@@ -8,7 +8,7 @@
  * Reads a backup (engine/shard/backup.h) for an attachment's thread, on a worker that gives way to writers. It comes as
  * rows of JSON: the manifest, and then each block as a string of base64.
  *
- * It has every write that was acknowledged before it began. So in a cluster it needs the leader's lease, or a
+ * It has every write that was acknowledged before it began. So in a cluster it needs a confirmation of the lead, or a
  * read barrier. The first row fails with PL_EMOVED if group 0 does not own all partitions: see snapshot_part.h. A directory
  * at rest turns to offline_backup.h instead.
  */

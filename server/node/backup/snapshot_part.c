@@ -87,12 +87,10 @@ static void ready(struct pl_shard *shard, struct pl_shard_barrier *barrier, int 
     end_visit(part, rc != 0 ? explain(part, rc) : pl_buf_status(&part->row.json));
 }
 
-static int unblock(struct pl_snapshot_part *part, struct pl_shard *shard)
+static void end_barrier(struct pl_snapshot_part *part, struct pl_shard *shard)
 {
-    int rc = part->has_blocked ? pl_shard_unblock(shard, &part->barrier) : 0;
-
     part->has_blocked = false;
-    return explain(part, rc);
+    pl_shard_end_barrier(shard, &part->barrier);
 }
 
 static void catch_up(struct pl_snapshot_part *part)
@@ -103,13 +101,18 @@ static void catch_up(struct pl_snapshot_part *part)
         end_visit(part, explain(part, rc));
 }
 
+static bool leads(const struct pl_replica *replica)
+{
+    return replica->lead == NULL || pl_lead_term(replica->lead) != 0;
+}
+
 static void visit_shard(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct pl_snapshot_part *part = pl_container_of(job, struct pl_snapshot_part, visit);
 
     if (part->step == PL_PART_UNBLOCK)
-        end_visit(part, unblock(part, shard));
-    else if (!pl_replica_is_newest(part->host->replica))
+        end_barrier(part, shard);
+    else if (!leads(part->host->replica))
         end_visit(part, PL_ENOTLEADER);
     else if (part->step == PL_PART_PROBE)
         end_visit(part, pl_shard_write_claim(shard, &part->row.json));
@@ -234,7 +237,7 @@ static void unblock_and_free(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct pl_snapshot_part *part = pl_container_of(job, struct pl_snapshot_part, visit);
 
-    (void)unblock(part, shard);
+    (void)pl_shard_unblock(shard, &part->barrier);
     free_part(part);
 }
 

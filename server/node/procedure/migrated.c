@@ -208,7 +208,7 @@ static int migrate_parts(struct pl_executor *executor, struct pl_operation *part
         if (items == NULL && (items = calloc(count, sizeof *items)) == NULL)
             return pl_operation_fail(request, PL_ENOMEM, NULL);
         if (parts[i].name == PL_OP_GET)
-            parts[i].asked.needs_lease = true; /* a follower may not have the migrated item yet */
+            parts[i].asked.needs_leader = true; /* a follower may not have the migrated item yet */
         begin_item(executor, table, parts[i].asked.item, &items[begun++]);
     }
     rc = begun == 0 ? 0 : end_items(executor, items, begun, request);
@@ -250,7 +250,7 @@ static int migrate_page(struct pl_executor *executor, struct pl_operation *query
 
     pl_operation_init(&trial, PL_OP_QUERY);
     trial.asked = *asked;
-    trial.asked.needs_lease = true;
+    trial.asked.needs_leader = true;
     trial.row = ignore_row;
     trial.plan.read_set = &reads;
     rc = pl_executor_run(executor, &trial) != 0 ? fail(query, &trial) : 0;
@@ -560,7 +560,7 @@ static int migrate_scan(struct pl_executor *executor, struct pl_table *table, st
 
     pl_operation_init(&trial.get, PL_OP_GET);
     pl_operation_init(&trial.op, PL_OP_SCAN);
-    trial.op.asked.needs_lease = true;
+    trial.op.asked.needs_leader = true;
     trial.op.asked.table_name = scan->asked.table_name;
     trial.op.asked.walk = *walk;
     trial.op.asked.walk.select = PL_SELECT_DEFAULT;
@@ -624,7 +624,7 @@ int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *reques
     /* The commit migrates what a validated count has read, which would then be a conflict. */
     if (table == NULL || (!of_index && only_counts(request) && request->plan.read_set == NULL))
         return pl_executor_run(executor, request);
-    request->asked.needs_lease = true;
+    request->asked.needs_leader = true;
     if (name == PL_OP_SEARCH)
         return run_search(executor, request);
     if (of_index)

@@ -17,7 +17,7 @@ struct pl_attachment {
     struct pl_router *router;
     void (*wake)(void *state);
     void *wake_state;
-    struct pl_operation_queue to_shard, to_loader;
+    struct pl_operation_queue to_shard, to_loader, to_confirm;
     struct pl_operation_queue rehearsed; /* back from the loader, and waiting for their turn */
 
     pthread_mutex_t lock; /* of what comes back */
@@ -54,6 +54,13 @@ static void router_load(void *state, struct pl_operation *op)
     struct pl_attachment *attachment = state;
 
     send_later(attachment, &attachment->to_loader, op);
+}
+
+static void router_confirm(void *state, struct pl_operation *op)
+{
+    struct pl_attachment *attachment = state;
+
+    send_later(attachment, &attachment->to_confirm, op);
 }
 
 static struct pl_tables *router_tables(void *state)
@@ -120,9 +127,9 @@ static int use_replica(struct pl_attachment *attachment, struct pl_replica *repl
 {
     struct pl_router_replica parts = { replica->state,
                                        replica->counters,
-                                       replica->lease,
+                                       replica->lead,
                                        replica->sequences,
-                                       replica->lease == NULL ? NULL : replica->dir,
+                                       replica->lead == NULL ? NULL : replica->dir,
                                        replica->group,
                                        replica->locks,
                                        replica->may_lack_partitions };
@@ -197,16 +204,18 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
     pl_watcher_init(&attachment->watcher, source->watchers, wake, state);
     attachment->watcher.is_worker = source->replica != NULL;
     pl_watcher_init(&attachment->set_watcher, &source->replicas->watchers, wake, state);
-    options.callbacks = (struct pl_router_callbacks){ .submit = router_submit,
-                                                      .load = source->threads ? router_load : NULL,
-                                                      .tables = router_tables,
-                                                      .filled = router_filled,
-                                                      .metrics = router_metrics,
-                                                      .dead_letters = router_dead_letters,
-                                                      .call = router_call,
-                                                      .search = router_search,
-                                                      .tell_leader = router_tell_leader,
-                                                      .state = attachment };
+    options.callbacks =
+        (struct pl_router_callbacks){ .submit = router_submit,
+                                      .load = source->threads ? router_load : NULL,
+                                      .confirm = source->replica == NULL ? router_confirm : NULL,
+                                      .tables = router_tables,
+                                      .filled = router_filled,
+                                      .metrics = router_metrics,
+                                      .dead_letters = router_dead_letters,
+                                      .call = router_call,
+                                      .search = router_search,
+                                      .tell_leader = router_tell_leader,
+                                      .state = attachment };
     rc = pl_router_new(&options, &attachment->router);
     if (rc != 0) {
         free(attachment);
@@ -233,7 +242,7 @@ void pl_attachment_close(struct pl_attachment *attachment)
         pl_attachment_deliver(attachment);
     }
     PL_ASSERT(attachment->returned.first == NULL && attachment->to_shard.first == NULL &&
-              attachment->to_loader.first == NULL);
+              attachment->to_loader.first == NULL && attachment->to_confirm.first == NULL);
     PL_ASSERT(atomic_load(&attachment->jobs) == 0 && attachment->watcher.watches == NULL);
     while (atomic_load(&attachment->wakers) > 0)
         sched_yield();
@@ -269,6 +278,15 @@ void pl_attachment_flush_cold(struct pl_attachment *attachment)
         pl_cold_loader_submit(attachment->replica->loader, to_loader.first, to_loader.last);
 }
 
+static void flush_unconfirmed(struct pl_attachment *attachment)
+{
+    struct pl_operation_queue to_confirm = attachment->to_confirm;
+
+    attachment->to_confirm = (struct pl_operation_queue){ 0 };
+    if (to_confirm.first != NULL)
+        pl_driver_confirm_operations(attachment->replica->driver, to_confirm);
+}
+
 void pl_attachment_flush(struct pl_attachment *attachment)
 {
     struct pl_operation_queue to_shard;
@@ -279,6 +297,7 @@ void pl_attachment_flush(struct pl_attachment *attachment)
     if (to_shard.first != NULL)
         pl_driver_submit(attachment->replica->driver, to_shard.first, to_shard.last);
     pl_attachment_flush_cold(attachment);
+    flush_unconfirmed(attachment);
     if (attachment->source->threads)
         return;
     do
@@ -442,7 +461,7 @@ int pl_attachment_feed_source(struct pl_attachment *attachment, struct pl_feed_s
         *out = (struct pl_feed_source){ .snapshot = attachment->stream_snapshot,
                                         .sequences = attachment->replica->sequences,
                                         .partition_count = source->partition_count,
-                                        .is_member = attachment->replica->lease != NULL,
+                                        .is_member = attachment->replica->lead != NULL,
                                         .group = attachment->replica->group };
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "base/crash.h"
 #include "base/sleeper.h"
 #include "base/timed_wait.h"
+#include "engine/shard/confirmation.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/parked_calls.h"
@@ -53,7 +54,9 @@ struct pl_driver {
         deferrable; /* this many more operations may wait for a commit or a pause, whose end wakes the shard */
     struct pl_driver_job *jobs_first, *jobs_last;
     bool has_urgent_job;
-    bool defers_jobs;                                  /* that are not urgent */
+    bool defers_jobs; /* that are not urgent */
+    struct pl_operation_queue unconfirmed;
+    bool awaits_round; /* its answer wakes the shard, and `unconfirmed` could not be asked for any sooner */
     struct pl_group_message *messages, **messages_end; /* of other members */
     struct pl_round_commit commit;
     bool has_new_commit; /* that the shard's thread has not seen */
@@ -209,7 +212,8 @@ static bool work_waits(const struct pl_driver *driver)
 {
     return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->has_urgent_job ||
            (driver->jobs_first != NULL && !driver->defers_jobs) || driver->workers[PL_DISK_SYNC].done ||
-           driver->workers[PL_DISK_CHECKPOINT].done || driver->workers[PL_DISK_PREPARE].done;
+           driver->workers[PL_DISK_CHECKPOINT].done || driver->workers[PL_DISK_PREPARE].done ||
+           (driver->unconfirmed.first != NULL && !driver->awaits_round);
 }
 
 /* Under the lock. */
@@ -256,7 +260,8 @@ static uint64_t tick_ms(const struct pl_driver *driver)
     if (due_ms > PL_ROUND_MEMBER_TICK_MS)
         return due_ms < QUIET_TICK_MS ? due_ms : QUIET_TICK_MS;
     if (driver->member)
-        return driver->round.has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard)
+        return driver->round.has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard) &&
+                       !pl_shard_is_confirming(driver->shard)
                    ? HEARD_TICK_MS
                    : PL_ROUND_MEMBER_TICK_MS;
     return pl_shard_is_idle(driver->shard) ? REST_TICK_MS : PL_ROUND_TICK_MS;
@@ -305,6 +310,7 @@ static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, st
     bool is_paced = pl_shard_is_paced(driver->shard);
     struct pl_shard_pause pause = pl_shard_pause(driver->shard);
     struct timespec until = pl_timed_wait_end(sleep_ns(driver, is_paced, pause));
+    struct pl_operation_queue unconfirmed;
     struct pl_driver_job *jobs;
     bool timed_out = false;
 
@@ -317,6 +323,7 @@ static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, st
     driver->deferrable = deferrable_count(driver, pause);
     driver->defers_jobs = pause.is_busy;
     count_deferred(driver, driver->inbox.first);
+    driver->awaits_round = pl_shard_is_confirming(driver->shard);
     while (sleep && !timed_out && may_sleep(driver))
         timed_out = !pl_sleeper_sleep(&driver->sleeper, &driver->lock, &until);
     driver->deferrable = 0;
@@ -333,7 +340,11 @@ static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, st
     driver->has_new_commit = false;
     driver->messages = NULL;
     driver->messages_end = &driver->messages;
+    unconfirmed = driver->unconfirmed;
+    driver->unconfirmed = (struct pl_operation_queue){ 0 };
+    driver->awaits_round = false;
     pthread_mutex_unlock(&driver->lock);
+    pl_shard_confirm_operations(driver->shard, unconfirmed);
     return jobs;
 }
 
@@ -586,6 +597,21 @@ void pl_driver_submit(struct pl_driver *driver, struct pl_operation *first, stru
         pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 
+void pl_driver_confirm_operations(struct pl_driver *driver, struct pl_operation_queue operations)
+{
+    if (!driver->threads) {
+        pl_shard_confirm_operations(driver->shard, operations);
+        drive_inline(driver);
+        return;
+    }
+    pthread_mutex_lock(&driver->lock);
+    pl_operation_queue_append(&driver->unconfirmed, operations.first, operations.last);
+    if (driver->awaits_round)
+        pthread_mutex_unlock(&driver->lock);
+    else
+        pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+}
+
 void pl_driver_receive(struct pl_driver *driver, struct pl_group_message *message)
 {
     message->next = NULL;
@@ -640,6 +666,7 @@ struct call {
     struct pl_driver_job job;
     int (*body)(struct pl_shard *shard, void *state);
     void *state;
+    struct pl_confirmation confirmation; /* in place of `body` */
     int rc;
     sem_t done;
 };
@@ -652,16 +679,38 @@ static void run_call(struct pl_shard *shard, struct pl_driver_job *job)
     sem_post(&call->done);
 }
 
+static int wait_for_call(struct pl_driver *driver, struct call *call)
+{
+    sem_init(&call->done, 0, 0);
+    pl_driver_run(driver, &call->job);
+    while (sem_wait(&call->done) != 0)
+        continue; /* a signal */
+    sem_destroy(&call->done);
+    return call->rc;
+}
+
 int pl_driver_call(struct pl_driver *driver, int (*body)(struct pl_shard *shard, void *state), void *state)
 {
-    struct call call = { .job.body = run_call, .body = body, .state = state };
+    return wait_for_call(driver, &(struct call){ .job.body = run_call, .body = body, .state = state });
+}
 
-    sem_init(&call.done, 0, 0);
-    pl_driver_run(driver, &call.job);
-    while (sem_wait(&call.done) != 0)
-        continue; /* a signal */
-    sem_destroy(&call.done);
-    return call.rc;
+static void confirmed(struct pl_shard *shard, struct pl_confirmation *confirmation, int rc)
+{
+    struct call *call = pl_container_of(confirmation, struct call, confirmation);
+
+    (void)shard;
+    call->rc = rc;
+    sem_post(&call->done);
+}
+
+static void confirm(struct pl_shard *shard, struct pl_driver_job *job)
+{
+    pl_shard_confirm(shard, &pl_container_of(job, struct call, job)->confirmation);
+}
+
+int pl_driver_confirm(struct pl_driver *driver)
+{
+    return wait_for_call(driver, &(struct call){ .job.body = confirm, .confirmation.done = confirmed });
 }
 
 struct pl_shard_stats pl_driver_stats(struct pl_driver *driver)

@@ -38,6 +38,12 @@ int pl_driver_stop(struct pl_driver *driver, struct pl_reason *why);
 /** Hand over operations, linked by `next`. Any thread. Without threads, returns when all are finished. */
 void pl_driver_submit(struct pl_driver *driver, struct pl_operation *first, struct pl_operation *last);
 
+/** As pl_shard_confirm_operations(). Any thread. */
+void pl_driver_confirm_operations(struct pl_driver *driver, struct pl_operation_queue operations);
+
+/** Wait for pl_shard_confirm(), and return its result. Any thread but the shard's. */
+int pl_driver_confirm(struct pl_driver *driver);
+
 /** Hand over a message of another member, until `received` gives it back. Any thread. */
 void pl_driver_receive(struct pl_driver *driver, struct pl_group_message *message);
 

@@ -144,7 +144,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
         free(r);
         return rc;
     }
-    if (pl_shard_lease(shard) != NULL)
+    if (pl_shard_lead(shard) != NULL)
         pl_shard_share_time(shard, &options->role->time);
     *r = (struct replica){ .shared = { .store = pl_shard_store(shard),
                                        .state = pl_shard_state(shard),
@@ -154,7 +154,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .vector_blocks = pl_shard_vector_blocks(shard),
                                        .text_copies = pl_shard_text_copies(shard),
                                        .sequences = pl_shard_sequences(shard),
-                                       .lease = pl_shard_lease(shard),
+                                       .lead = pl_shard_lead(shard),
                                        .locks = pl_shard_locks(shard),
                                        .may_lack_partitions = pl_shard_may_lack_partitions(shard),
                                        .role = options->role,
@@ -269,10 +269,11 @@ struct pl_tables *pl_replica_tables(struct pl_replica *replica)
     return tables;
 }
 
-bool pl_replica_is_newest(const struct pl_replica *replica)
+int pl_replica_confirm_lead(const struct pl_replica *replica)
 {
-    return replica->lease == NULL ||
-           pl_lease_holds(replica->lease, pl_lease_term(replica->lease), &replica->clock);
+    if (pl_lead_is_sole(replica->lead))
+        return 0;
+    return pl_lead_term(replica->lead) == 0 ? PL_ENOTLEADER : pl_driver_confirm(replica->driver);
 }
 
 int pl_replica_failed(const struct pl_replica *replica)

@@ -51,7 +51,7 @@ struct pl_replica {
     struct pl_vector_blocks *vector_blocks;
     struct pl_text_copies *text_copies;
     const struct pl_sequences *sequences;
-    const struct pl_lease *lease; /* NULL on a single server, as is the next */
+    const struct pl_lead *lead; /* NULL on a single server, as is the next */
     const struct pl_lock_table *locks;
     const atomic_bool *may_lack_partitions;
     struct pl_role *role;
@@ -97,8 +97,11 @@ void pl_replica_receive(struct pl_replica *replica, struct pl_group_message *mes
 /** The newest applied set of tables, with a reference for the caller. */
 struct pl_tables *pl_replica_tables(struct pl_replica *replica);
 
-/** True if no other replica can have a newer state: this one holds the lease, or is a single server's. */
-bool pl_replica_is_newest(const struct pl_replica *replica);
+/**
+ * Wait until a majority has confirmed that this replica leads (engine/shard/confirmation.h). PL_ENOTLEADER. Not on the shard's
+ * thread, nor on an I/O thread.
+ */
+int pl_replica_confirm_lead(const struct pl_replica *replica);
 
 /** 0, or why the shard takes no more writes until the next start. */
 int pl_replica_failed(const struct pl_replica *replica);

@@ -24,7 +24,7 @@ struct pl_role {
     atomic_bool whole, lags, corrupt, isolated, disk_hangs;
     /* A node does not remember which writes it has acknowledged before its start. These say what covers them. */
     atomic_bool has_caught_up; /* its replica has applied what a leader had at some time since the start */
-    atomic_bool has_watermark; /* that, or a read under the leader's lease has raised the watermark */
+    atomic_bool has_watermark; /* that, or a confirmed read at the leader has raised the watermark */
     /* Only in a ring. */
     atomic_bool is_ring, retired;
     atomic_bool is_unfit;                 /* see struct pl_role_news */
@@ -101,10 +101,10 @@ void pl_role_acknowledge(struct pl_role *role, uint64_t entry);
 /** The same, but reads of other partition keys need not see that entry. */
 void pl_role_acknowledge_keys(struct pl_role *role, const struct pl_role_keys *keys, uint64_t entry);
 
-/** A read under the leader's lease has raised the watermark. It was sent when the routing table had so many crossings. */
+/** A confirmed read at the leader has raised the watermark. It was sent when the routing table had so many crossings. */
 void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings, uint64_t index_crossings);
 
-/** While this is false, an eventual read must be sent under the leader's lease. Call the second function after its reply. */
+/** While this is false, an eventual read must be sent to the leader, with `needs_leader`. Call the second function after its reply. */
 bool pl_role_has_watermark(const struct pl_role *role);
 void pl_role_restore_watermark(struct pl_role *role);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/round.h"
 
+#include "engine/shard/confirmation.h"
 #include "engine/shard/pipeline.h"
 
 enum {
@@ -14,7 +15,7 @@ void pl_round_init(struct pl_round *round, struct pl_shard *shard, const struct 
     *round = (struct pl_round){ .shard = shard,
                                 .callbacks = *callbacks,
                                 .host = *host,
-                                .is_member = pl_shard_lease(shard) != NULL,
+                                .is_member = pl_shard_lead(shard) != NULL,
                                 .hands_over = true };
 }
 
@@ -208,8 +209,10 @@ void pl_round_begin(struct pl_round *round, const struct pl_round_inbox *inbox)
         round->hands_over = pl_shard_leave_for_good(round->shard);
     else if (disk_hangs(round))
         pl_shard_leave(round->shard);
-    if (round->is_member)
+    if (round->is_member) {
         round->callbacks.beat(round->callbacks.state, pl_shard_beat(round->shard));
+        pl_shard_step_confirmations(round->shard);
+    }
     advance_sync(round);
     send_messages(round);
 }

@@ -8,7 +8,7 @@
  * What a shard's thread does each time that it wakes, and in which order. It has no threads, locks or clock of its own, so a
  * server's driver (driver.h) and the simulators run the same code.
  *
- *     pl_round_begin()    receive ─▸ tick ─▸ finish and start a sync ─▸ send
+ *     pl_round_begin()    receive ─▸ tick ─▸ end confirmations ─▸ finish and start a sync ─▸ send
  *     the caller          other work on the shard, such as the driver's jobs
  *     pl_round_end()      apply ─▸ reply ─▸ the shard's turn ─▸ start a sync ─▸ send ─▸ start other tasks ─▸ reply
  *

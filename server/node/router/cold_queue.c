@@ -104,8 +104,8 @@ static void append(struct pl_operation_sequence *sequence, struct pl_operation *
     sequence->last = op;
 }
 
-int pl_cold_queue_add(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot,
-                      uint32_t partition_count, struct pl_operation *op)
+static int add(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot, uint32_t partition_count,
+               struct pl_operation *op, bool is_unconfirmed)
 {
     bool is_behind = op->sequence != NULL && op->sequence->first != NULL;
     uint32_t weight_max = op->sequence != NULL && !is_behind ? FIRST_LOADING_WEIGHT_MAX : LOADING_WEIGHT_MAX;
@@ -113,17 +113,30 @@ int pl_cold_queue_add(struct pl_cold_queue *cold_queue, struct pl_snapshot *snap
         pl_arena_zalloc(&op->arena, 1, sizeof *cold + (1 + op->child_count) * sizeof cold->ranges[0]);
 
     if (cold == NULL)
-        return is_behind ? PL_ENOMEM : 0;
+        return is_behind || is_unconfirmed ? PL_ENOMEM : 0;
     if (snapshot != NULL && cold_queue->loading_weight < weight_max)
         find_cold(cold_queue, cold, snapshot, partition_count, op);
-    if (!cold->is_loading && !is_behind)
+    if (!cold->is_loading && !is_behind && !is_unconfirmed)
         return 0;
+    cold->is_unconfirmed = is_unconfirmed;
     op->cold = cold;
     if (cold->is_loading)
         cold_queue->loading_weight += weight_of(op);
     if (op->sequence != NULL)
         append(op->sequence, op);
     return 0;
+}
+
+int pl_cold_queue_add(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot,
+                      uint32_t partition_count, struct pl_operation *op)
+{
+    return add(cold_queue, snapshot, partition_count, op, false);
+}
+
+int pl_cold_queue_add_unconfirmed(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot,
+                                  uint32_t partition_count, struct pl_operation *op)
+{
+    return add(cold_queue, snapshot, partition_count, op, true);
 }
 
 bool pl_cold_queue_add_ranges(struct pl_cold_queue *cold_queue, struct pl_operation *op,
@@ -141,15 +154,19 @@ bool pl_cold_queue_add_ranges(struct pl_cold_queue *cold_queue, struct pl_operat
 
 void pl_cold_queue_loaded(struct pl_cold_queue *cold_queue, struct pl_operation *op)
 {
-    struct pl_operation *end = NULL;
-
     cold_queue->loading_weight -= weight_of(op);
     op->cold->is_loading = false;
+}
+
+void pl_cold_queue_resume(struct pl_operation *op)
+{
+    struct pl_operation *end = NULL;
+
     /* They leave the sequence before any of them resumes, because its owner may end with the last. */
     if (op->sequence != NULL) {
         if (op->sequence->first != op)
             return;
-        for (end = op; end != NULL && !end->cold->is_loading;)
+        for (end = op; end != NULL && !end->cold->is_loading && !end->cold->is_unconfirmed;)
             end = end->cold->next;
         op->sequence->first = end;
     }

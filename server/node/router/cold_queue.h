@@ -13,6 +13,9 @@
  *                  └ yes ┄▸ the loader reads ┄▸ `op->resume` ─▸ run
  *
  * If pages are evicted again before it runs, it waits for them where it is. Operations behind a cold one in its sequence are set aside too, and all of them resume in order.
+ *
+ * A consistent read in a cluster is set aside in the same way, until a majority has confirmed the lead. If it is cold too, it is
+ * loaded first.
  */
 
 enum { PL_COLD_WAIT_S = 30 };
@@ -22,7 +25,9 @@ struct pl_cold_state {
     struct pl_operation *next; /* in its sequence */
     uint32_t generation;       /* of the router's replica */
     bool is_loading;
-    int rc;                         /* if not 0, it fails with this instead of running */
+    bool is_unconfirmed;
+    uint64_t reply_term; /* not 0: it has its reply from this term, and only waits for the confirmation */
+    int rc;              /* if not 0, it fails with this instead of running */
     struct pl_rehearsal *rehearsal; /* that the loader must finish; may be NULL */
     uint64_t deadline_ms; /* for that, as pl_machine_uptime_ms() counts. Then `rc` is PL_EOVERLOAD */
     uint32_t range_count; /* at most PL_STORE_LOAD_MAX */
@@ -49,6 +54,10 @@ static inline bool pl_cold_queue_is_due(struct pl_cold_queue *cold_queue, const 
 int pl_cold_queue_add(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot,
                       uint32_t partition_count, struct pl_operation *op);
 
+/** The same, but it is set aside in any case, with `is_unconfirmed`. */
+int pl_cold_queue_add_unconfirmed(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot,
+                                  uint32_t partition_count, struct pl_operation *op);
+
 /** Would a prepared operation without children be set aside, if it had `resume`? After true, the next ones are all looked at. */
 bool pl_cold_queue_is_cold(struct pl_cold_queue *cold_queue, struct pl_snapshot *snapshot,
                            uint32_t partition_count, struct pl_operation *op);
@@ -57,8 +66,11 @@ bool pl_cold_queue_is_cold(struct pl_cold_queue *cold_queue, struct pl_snapshot 
 bool pl_cold_queue_add_ranges(struct pl_cold_queue *cold_queue, struct pl_operation *op,
                               const struct pl_store_range *ranges, uint32_t count);
 
-/** `op` is back from the loader. Calls `resume` of the operations that may run now. */
+/** `op` is back from the loader. */
 void pl_cold_queue_loaded(struct pl_cold_queue *cold_queue, struct pl_operation *op);
+
+/** `op` waits for nothing of its own any more. Calls `resume` of the operations that may run now. */
+void pl_cold_queue_resume(struct pl_operation *op);
 
 /** For a thread that may wait for the disk itself. `note` is called before and after each wait, and can refuse it by returning false before. */
 struct pl_disk_wait {

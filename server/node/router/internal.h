@@ -24,9 +24,15 @@ struct pl_router {
 };
 
 /** The term in which this node leads. Ask before taking the snapshot, which may be from before the node led. */
-static inline uint64_t pl_router_lease_term(const struct pl_router *router)
+static inline uint64_t pl_router_lead_term(const struct pl_router *router)
 {
-    return router->replica.lease == NULL ? 0 : pl_lease_term(router->replica.lease);
+    return router->replica.lead == NULL ? 0 : pl_lead_term(router->replica.lead);
+}
+
+/** False on a single server, for a sole voter, and for a router without `confirm`. */
+static inline bool pl_router_confirms(const struct pl_router *router)
+{
+    return !pl_lead_is_sole(router->replica.lead) && router->options.callbacks.confirm != NULL;
 }
 
 /**
@@ -65,8 +71,11 @@ int pl_router_check_owner(struct pl_router *router, struct pl_operation *op, str
 int pl_router_check_same_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span,
                                uint64_t before);
 
-/** True if this node still has the lease of `term`, so that no other node has newer data. */
-bool pl_router_is_newest(const struct pl_router *router, uint64_t term);
+/** True if the prepared `op` may only be read once a majority has confirmed the lead. */
+bool pl_router_must_confirm(const struct pl_router *router, const struct pl_operation *op);
+
+/** True if this node has led since `term` was asked for, as far as it knows. */
+bool pl_router_still_leads(const struct pl_router *router, uint64_t term);
 
 /** Fail `op` with PL_ENOTLEADER and a message that names the leader, so that it is sent there. */
 int pl_router_refuse_without_lead(struct pl_router *router, struct pl_operation *op);

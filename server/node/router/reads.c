@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Reads from the replica on this node, on the router's own snapshot. A consistent read checks the leader's lease, and a
+ * Reads from the replica on this node, on the router's own snapshot. A consistent read checks the leader's term, and a
  * read in a ring checks that the group owns its partitions. Both checks come before and after the read, because the
  * shard's thread goes on meanwhile:
  *
- *     lease ─▸ owner ─▸ locks ─▸ read ─▸ same owner ─▸ same lease
+ *     (router.c: confirmation) ┄▸ term ─▸ owner ─▸ locks ─▸ read ─▸ same owner ─▸ same term
  */
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/prepare.h"
@@ -114,10 +114,9 @@ int pl_router_ownership(struct pl_router *router, struct pl_ownership *out)
 
 /* ---- one read ------------------------------------------------------------------------------------------ */
 
-bool pl_router_is_newest(const struct pl_router *router, uint64_t term)
+bool pl_router_still_leads(const struct pl_router *router, uint64_t term)
 {
-    return router->replica.lease == NULL ||
-           pl_lease_holds(router->replica.lease, term, &router->options.clock);
+    return router->replica.lead == NULL || pl_lead_lasts(router->replica.lead, term);
 }
 
 int pl_router_refuse_without_lead(struct pl_router *router, struct pl_operation *op)
@@ -190,9 +189,30 @@ static int read_span(struct pl_router *router, struct pl_operation *op, const st
     return pl_read(&router->read_context, op);
 }
 
-static bool needs_lease(const struct pl_operation *op)
+static bool needs_leader(const struct pl_operation *op)
 {
-    return op->asked.consistent || op->asked.needs_lease || op->asked.waits_for_locks;
+    return op->asked.consistent || op->asked.needs_leader || op->asked.waits_for_locks;
+}
+
+/* The function's commit validates the read in this group, and is confirmed then. No commit validates a global index. */
+static bool is_validated_later(const struct pl_operation *op)
+{
+    return op->asked.read_seed != 0 &&
+           (op->name == PL_OP_GET ||
+            (op->name == PL_OP_QUERY && (op->plan.index == NULL || !op->plan.index->global)));
+}
+
+/* The shard confirms what it evaluates, and a region's read is confirmed afterwards. */
+bool pl_router_must_confirm(const struct pl_router *router, const struct pl_operation *op)
+{
+    bool needs = needs_leader(op);
+
+    if (!pl_router_confirms(router) || pl_operation_kind(op->name) != PL_OPERATION_READ ||
+        op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_DRY_RUN || op->name == PL_OP_REGION_READ)
+        return false;
+    for (uint32_t i = 0; i < op->child_count && !needs; i++)
+        needs = needs_leader(&op->children[i]);
+    return needs && !is_validated_later(op);
 }
 
 /* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
@@ -243,19 +263,19 @@ static int read_alone(struct pl_router *router, struct pl_operation *op)
     return pl_router_refuse_without_lead(router, op);
 }
 
-/* Look at the lease before, so that no rows are shown in vain, and afterwards, because only that proves anything. */
+/* Look at the term before, so that no rows are shown in vain, and afterwards, because only that proves anything. */
 static int read_since(struct pl_router *router, struct pl_operation *op, uint64_t term)
 {
     int rc;
 
-    if (needs_lease(op) && !pl_router_is_newest(router, term))
+    if (needs_leader(op) && !pl_router_still_leads(router, term))
         return pl_router_refuse_without_lead(router, op);
     rc = pl_router_is_in_ring(router)
              ? read_owned(router, op, pl_read_span(op, router->options.partition_count))
              : read_alone(router, op);
-    if ((rc == PL_ECORRUPT || pl_router_is_unrouted(op, rc)) && !pl_router_is_newest(router, term))
+    if ((rc == PL_ECORRUPT || pl_router_is_unrouted(op, rc)) && !pl_router_still_leads(router, term))
         return pl_router_refuse_without_lead(router, op); /* the leader has another copy */
-    if (rc != 0 || !needs_lease(op) || pl_router_is_newest(router, term))
+    if (rc != 0 || !needs_leader(op) || pl_router_still_leads(router, term))
         return rc;
     op->reply.has_item = false;
     return pl_router_refuse_without_lead(router, op);
@@ -263,7 +283,7 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
 
 int pl_router_read(struct pl_router *router, struct pl_operation *op)
 {
-    uint64_t term = pl_router_lease_term(router);
+    uint64_t term = pl_router_lead_term(router);
     int rc = pl_router_take_snapshot(router);
 
     if (rc == 0)
@@ -303,7 +323,7 @@ void pl_router_flush(struct pl_router *router)
     if (router->options.callbacks.load != NULL)
         pl_cold_alert_poll();
     while ((count = take_deferred(router, gets)) > 0) {
-        uint64_t term = pl_router_lease_term(router);
+        uint64_t term = pl_router_lead_term(router);
         int rc = pl_router_take_snapshot(router);
 
         if (rc == 0 && count > 1)
@@ -325,8 +345,8 @@ static bool is_cold(struct pl_router *router, struct pl_operation *op)
 
 static int get_at_once(struct pl_router *router, struct pl_operation *op)
 {
-    uint64_t term = pl_router_lease_term(router);
-    int rc = router->replica.state == NULL
+    uint64_t term = pl_router_lead_term(router);
+    int rc = router->replica.state == NULL || pl_router_must_confirm(router, op)
                  ? PL_ENOTLEADER
                  : pl_prepare(op, pl_router_tables(router), router->options.partition_count);
 
@@ -373,7 +393,7 @@ static int read_child(struct pl_router *router, struct pl_operation *batch, stru
 
 int pl_router_read_batch(struct pl_router *router, struct pl_operation *batch)
 {
-    uint64_t term = pl_router_lease_term(router), size_bytes = 0;
+    uint64_t term = pl_router_lead_term(router), size_bytes = 0;
     int rc = pl_router_take_snapshot(router);
 
     for (uint32_t i = 0; i < batch->child_count && rc == 0; i++)
@@ -427,7 +447,7 @@ bool pl_router_simple_get(struct pl_router *router, struct pl_operation *op, con
     op->plan.partition = pl_get_be16(key->bytes);
     op->reply.has_item = false;
     op->reply.capacity.table_halves = 0;
-    op->reply.rc = read_since(router, op, 0); /* it needs no lease, and so no term */
+    op->reply.rc = read_since(router, op, 0); /* it is eventual, and so needs no term */
     if (op->reply.rc != 0 && op->reply.rc != PL_ETHROUGHPUT)
         return false;
     pl_hot_keys_note(router->hot_keys, op);
@@ -467,14 +487,14 @@ static bool load_cold_pull(struct pl_router *router, struct pl_operation *op)
     return true;
 }
 
-/* The tables of this turn may be from before the lease began. */
+/* The tables of this turn may be from before the lead began. */
 int pl_router_read_region(struct pl_router *router, struct pl_operation *op)
 {
-    uint64_t term = pl_router_lease_term(router);
+    uint64_t term = pl_router_lead_term(router);
     struct pl_span span = { op->asked.region.partition, op->asked.region.partition };
     int rc;
 
-    if (!pl_router_is_newest(router, term))
+    if (!pl_router_still_leads(router, term))
         return pl_router_refuse_without_lead(router, op);
     pl_router_renew_tables(router);
     rc = pl_region_prepare(op, pl_router_tables(router), router->options.partition_count);
@@ -484,7 +504,7 @@ int pl_router_read_region(struct pl_router *router, struct pl_operation *op)
         return 0;
     if (rc == 0)
         rc = pl_router_is_in_ring(router) ? read_owned(router, op, span) : read_alone(router, op);
-    return pl_router_is_newest(router, term) ? rc : pl_router_refuse_without_lead(router, op);
+    return pl_router_still_leads(router, term) ? rc : pl_router_refuse_without_lead(router, op);
 }
 
 int pl_router_list_dead_letters(struct pl_router *router, struct pl_operation *op)

@@ -191,12 +191,12 @@ static bool end_search(struct pl_router *router, struct pl_operation *op)
         pl_router_refuse_without_lead(router, op);
     else if (op->reply.rc != 0 || check_after_wait(router, op) == 0)
         pl_router_read(router, op);
-    else if (!pl_router_is_newest(router, pl_router_lease_term(router)))
+    else if (!pl_router_still_leads(router, pl_router_lead_term(router)))
         pl_router_refuse_without_lead(router, op);
     return true;
 }
 
-/* A search runs elsewhere. pl_router_read() checks the lease and the partitions' owner before and after it. */
+/* A search runs elsewhere. pl_router_read() checks the term and the partitions' owner before and after it. */
 static bool search(struct pl_router *router, struct pl_operation *op)
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
@@ -309,6 +309,24 @@ static bool load_or_start(struct pl_router *router, struct pl_operation *op)
     return false;
 }
 
+static bool confirm_and_start(struct pl_router *router, struct pl_operation *op)
+{
+    bool may_be_cold = pl_router_checks_next(router) && pl_router_refresh_snapshot(router) == 0;
+    int rc;
+
+    if (op->resume == NULL || pl_router_lead_term(router) == 0)
+        return complete(op, pl_router_refuse_without_lead(router, op));
+    rc =
+        pl_cold_queue_add_unconfirmed(&router->cold_queue, may_be_cold ? router->read_context.snapshot : NULL,
+                                      router->options.partition_count, op);
+    if (rc != 0)
+        return complete(op, rc);
+    hand_to_loader(router, op);
+    if (!op->cold->is_loading)
+        router->options.callbacks.confirm(router->options.callbacks.state, op);
+    return false;
+}
+
 bool pl_router_checks_next(struct pl_router *router)
 {
     return router->options.callbacks.load != NULL && pl_cold_alert_is_due(&router->cold_queue.alert);
@@ -376,6 +394,8 @@ static bool run(struct pl_router *router, struct pl_operation *op)
         return complete(op, pl_router_refuse_without_lead(router, op));
     if (prepare(router, op) != 0)
         return true;
+    if (pl_router_confirms(router) && pl_router_must_confirm(router, op))
+        return confirm_and_start(router, op);
     if (router->options.callbacks.load != NULL && pl_cold_queue_is_due(&router->cold_queue, op) &&
         op->name != PL_OP_REGION_READ)
         return load_or_start(router, op);
@@ -392,15 +412,44 @@ static bool misses_something(const struct pl_operation *op)
            (op->reply.rc == PL_EINVALID && op->asked.walk.index_name.len > 0 && op->plan.index == NULL);
 }
 
+/* The reply was made in `term`, and points into no snapshot. Returns as pl_router_run(). */
+static bool confirm_reply(struct pl_router *router, struct pl_operation *op, uint64_t term)
+{
+    if (!pl_router_still_leads(router, term))
+        return complete(op, pl_router_refuse_without_lead(router, op));
+    if (!pl_router_confirms(router))
+        return true;
+    op->cold = pl_arena_zalloc(&op->arena, 1, sizeof *op->cold);
+    if (op->cold == NULL) {
+        op->reply.why = NULL;
+        return complete(op, PL_ENOMEM);
+    }
+    op->cold->generation = router->generation;
+    op->cold->reply_term = term;
+    router->options.callbacks.confirm(router->options.callbacks.state, op);
+    return false;
+}
+
+bool pl_router_confirm(struct pl_router *router, struct pl_operation *op)
+{
+    if (router->replica.state == NULL)
+        return complete(op, pl_router_refuse_without_lead(router, op));
+    return confirm_reply(router, op, pl_router_lead_term(router));
+}
+
 bool pl_router_run(struct pl_router *router, struct pl_operation *op)
 {
-    uint64_t term = pl_router_lease_term(router);
-    bool complete = run(router, op);
+    uint64_t term = pl_router_lead_term(router);
 
-    if (complete && (op->reply.rc != 0 ? misses_something(op) : op->asked.needs_lease) &&
-        !pl_router_is_newest(router, term))
+    if (!run(router, op))
+        return false;
+    if (router->replica.lead == NULL || op->reply.rc == PL_ENOTLEADER)
+        return true;
+    if (op->name == PL_OP_REGION_READ || (op->reply.rc != 0 && misses_something(op)))
+        return confirm_reply(router, op, term);
+    if (op->reply.rc == 0 && op->asked.needs_leader && !pl_router_still_leads(router, term))
         pl_router_refuse_without_lead(router, op);
-    return complete;
+    return true;
 }
 
 /* The reply to CREATE and ALTER describes the table in its new state. */
@@ -412,12 +461,45 @@ static void describe_result(struct pl_router *router, struct pl_operation *op)
         op->reply.text = pl_bytes(NULL, 0); /* the table was altered all the same */
 }
 
+static void end_held_reply(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_cold_state *cold = op->cold;
+
+    op->cold = NULL;
+    if (op->reply.rc == PL_ENOTLEADER || cold->generation != router->generation ||
+        !pl_router_still_leads(router, cold->reply_term))
+        pl_router_refuse_without_lead(router, op);
+    op->done(op);
+}
+
+/* `op` was set aside, and is back from the loader or from its confirmation. */
+static void take_back(struct pl_router *router, struct pl_operation *op)
+{
+    struct pl_cold_state *cold = op->cold;
+
+    if (cold->reply_term != 0) {
+        end_held_reply(router, op);
+        return;
+    }
+    if (cold->is_loading) {
+        pl_cold_queue_loaded(&router->cold_queue, op);
+        if (cold->is_unconfirmed && cold->rc == 0 && cold->generation == router->generation) {
+            router->options.callbacks.confirm(router->options.callbacks.state, op);
+            return;
+        }
+    } else {
+        cold->rc = op->reply.rc;
+    }
+    cold->is_unconfirmed = false;
+    pl_cold_queue_resume(op);
+}
+
 void pl_router_returned(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_operation *batch = op->parent;
 
     if (op->cold != NULL) {
-        pl_cold_queue_loaded(&router->cold_queue, op);
+        take_back(router, op);
         return;
     }
     /* The next read must see what was acknowledged. */

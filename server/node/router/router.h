@@ -10,7 +10,7 @@
 #include "model/tables.h"
 #include "node/router/hot_keys.h"
 #include "storage/disk/datadir.h"
-#include "storage/raft/lease.h"
+#include "storage/raft/lead.h"
 #include "storage/store/state.h"
 
 /**
@@ -18,8 +18,9 @@
  * travels to the shard that owns the partition, and its reply comes back to this thread. Each I/O thread (and
  * each embedding program) has one router.
  *
- * In a cluster a consistent read is answered only under a lease. Without one it fails with PL_ENOTLEADER, perhaps after
- * some of its rows. So does what asks for a table or an index that is not known here: the node that leads may know it.
+ * In a cluster a consistent read is set aside until a majority has confirmed the lead (engine/shard/confirmation.h), so it needs
+ * `op->resume`. Without that confirmation it fails with PL_ENOTLEADER, and also if the lead ends after some of its rows. The reply
+ * that a table or an index does not exist is confirmed too, because a later leader may know it.
  *
  * In a ring, whatever needs a partition that the replica's group does not own fails with PL_EMOVED. A consistent
  * GET or QUERY must not pass the lock of a transaction. If it is routed, it waits at the shard; otherwise it fails with PL_ENOTLEADER.
@@ -38,6 +39,11 @@ struct pl_router_callbacks {
     void (*submit)(void *state, uint32_t shard, struct pl_operation *op);
     /** Hand a cold `op` to the replica's loader, until pl_router_returned(). NULL: nothing is set aside (cold_queue.h). */
     void (*load)(void *state, struct pl_operation *op);
+    /**
+     * Hand `op` to pl_shard_confirm_operations(), until pl_router_returned(). NULL: reads only check that the term lasts, and the
+     * router's owner has them confirmed.
+     */
+    void (*confirm)(void *state, struct pl_operation *op);
     /** The newest set of tables, with a reference for the caller. Never NULL. */
     struct pl_tables *(*tables)(void *state);
     /** How many items the background filling of index `id` has gone through; 0 when it has not begun. */
@@ -71,7 +77,7 @@ struct pl_router_options {
 struct pl_router_replica {
     struct pl_state *state;
     struct pl_counters *counters; /* for DESCRIBE */
-    const struct pl_lease *lease; /* for consistent reads; NULL: this node's state is always the newest */
+    const struct pl_lead *lead;   /* for consistent reads; NULL: this node's state is always the newest */
     const struct pl_sequences *sequences; /* for RECORDS */
     const struct pl_datadir *dir;         /* says whether the ring is on; NULL on a single server */
     uint16_t group;
@@ -97,8 +103,14 @@ int pl_router_set_replica(struct pl_router *router, const struct pl_router_repli
 bool pl_router_run(struct pl_router *router, struct pl_operation *op);
 
 /**
+ * Have the lead confirmed, for a reader that does not use pl_router_run(). `op` is fresh but for `done`, and is not run. Returns as
+ * pl_router_run(), and the result is 0, PL_ENOTLEADER or PL_ENOMEM.
+ */
+bool pl_router_confirm(struct pl_router *router, struct pl_operation *op);
+
+/**
  * Answer a routed GET if that takes no waiting. True: it is complete, with its result or PL_ETHROUGHPUT, and the item is its own.
- * False: it is cold, a lock is in its way, or it has failed otherwise. Then `op` is as it was, and can be run or sent.
+ * False: it is cold, needs a confirmation, a lock is in its way, or it has failed otherwise. Then `op` is as it was, and can be run or sent.
  * After pl_router_set_disk_wait(), it waits for cold pages.
  */
 bool pl_router_try_get(struct pl_router *router, struct pl_operation *op);

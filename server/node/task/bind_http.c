@@ -235,7 +235,7 @@ static int http_request(lua_State *L)
     if (task == NULL) /* see pl_program_lend() */
         return refuse(L, "http used after its function returned");
     read_request(L, task, &request);
-    if (pl_task_check(task) != 0) {
+    if (pl_task_check_before_sending(task) != 0) {
         if (pl_sandbox_of(L) == NULL)
             return refuse(L, task->why.text);
         pl_sandbox_abort(L);

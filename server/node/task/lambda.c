@@ -87,6 +87,8 @@ static int post(struct pl_task *task, struct pl_bytes url, struct pl_bytes event
     int rc = pl_http_client_add_header(&task->client, pl_str("Content-Type"), pl_str("application/json"),
                                        &failure);
 
+    if (pl_task_check_before_sending(task) != 0)
+        return pl_reason_set(why, task->failure, "%s", task->why.text);
     task->client.body_bytes_max = RESULT_BYTES_MAX;
     if (rc == 0)
         rc = pl_http_client_send(&task->client, &request, &failure);

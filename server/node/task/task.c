@@ -37,6 +37,13 @@ int pl_task_check(struct pl_task *task)
     return task->failure;
 }
 
+int pl_task_check_before_sending(struct pl_task *task)
+{
+    if (!task->aborted && task->options.confirm != NULL)
+        note_interruption(task, task->options.confirm(task->options.state));
+    return pl_task_check(task);
+}
+
 /* ---- the function's requests ------------------------------------------------------------------------ */
 
 /* A cancelled transaction has its cause only in the reply of one of its writes. */

@@ -23,6 +23,8 @@ struct pl_task_options {
     uint64_t database_id; /* the same on all nodes of a cluster */
     /** 0 while the task may continue; PL_ENOTLEADER once this node is deposed; PL_ECLOSED during shutdown. */
     int (*check)(void *state);
+    /** Wait until a majority has confirmed that this node leads. PL_ENOTLEADER. May be NULL. */
+    int (*confirm)(void *state);
     /** True if the running code is from before a migration of a table that `request` names. May be NULL. */
     bool (*is_outdated)(void *state, struct pl_operation *request);
     void *state;
@@ -59,6 +61,9 @@ int pl_task_begin(struct pl_task *task, uint8_t cascade_depth);
 
 /** 0 if the run may make another request, else the reason for which it is aborted. */
 int pl_task_check(struct pl_task *task);
+
+/** The same before an HTTP request. That passes through no log, so only a confirmation keeps a deposed leader from sending it. */
+int pl_task_check_before_sending(struct pl_task *task);
 
 /** Finish a run whose function returned `rc`. Returns the run's result, and may replace `why`. */
 int pl_task_end(struct pl_task *task, int rc, struct pl_reason *why);

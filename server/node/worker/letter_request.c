@@ -49,8 +49,8 @@ void pl_letter_request_serve(struct pl_triggers *triggers, struct pl_trigger_con
     struct request request = {
         .host.renew = renew, .triggers = triggers, .context = context, .renew_script = renew_script, .op = op
     };
-    /* A reply that there are no dead letters has no entry in the log, so only the lease proves it. */
-    int rc = pl_triggers_have_lease(triggers) ? hold_trigger(&request) : PL_ENOTLEADER;
+    /* A reply that there are no dead letters has no entry in the log, so only a confirmation proves it. */
+    int rc = pl_triggers_confirm_lead(triggers) == 0 ? hold_trigger(&request) : PL_ENOTLEADER;
 
     if (rc == 0)
         pl_dead_letters_run(context, &request.host, op);

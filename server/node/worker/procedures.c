@@ -142,11 +142,11 @@ void pl_procedures_set_catalog_version(struct pl_procedures *procedures, uint64_
 /* In a cluster another node can take the calls of one that is stopping. */
 static int check_serving(const struct pl_procedures *procedures)
 {
-    const struct pl_lease *lease = procedures->pool.options.attachments->replica->lease;
+    const struct pl_lead *lead = procedures->pool.options.attachments->replica->lead;
 
     if (atomic_load(&procedures->pool.stopping))
-        return lease != NULL ? PL_ENOTLEADER : PL_ECLOSED;
-    return lease != NULL && pl_lease_term(lease) == 0 ? PL_ENOTLEADER : 0;
+        return lead != NULL ? PL_ENOTLEADER : PL_ECLOSED;
+    return lead != NULL && pl_lead_term(lead) == 0 ? PL_ENOTLEADER : 0;
 }
 
 /* True: the shard must fetch for the call, and then returns it. */
@@ -250,26 +250,23 @@ static void move_to_long_queue(struct worker *worker, struct pl_operation *op)
 /* 0 on a follower and on a single server. */
 static uint64_t lead_term(const struct pl_procedures *procedures)
 {
-    const struct pl_lease *lease = procedures->pool.options.attachments->replica->lease;
+    const struct pl_lead *lead = procedures->pool.options.attachments->replica->lead;
 
-    return lease == NULL ? 0 : pl_lease_term(lease);
+    return lead == NULL ? 0 : pl_lead_term(lead);
 }
 
-/* Such a call is as true as a consistent read, whatever was written afterwards. */
+/* Once the shard has confirmed its term, such a call is as true as a consistent read, whatever was written afterwards. */
 static bool has_read_one_moment(const struct worker *worker, const struct pl_operation *op)
 {
-    const struct pl_workers_options *options = &worker->procedures->pool.options;
-    const struct pl_lease *lease = options->attachments->replica->lease;
-
     return pl_procedure_has_only_read_once(op, &worker->runner) && !worker->was_spread &&
-           !pl_worker_is_spread(worker->base) &&
-           (lease == NULL || pl_lease_holds(lease, worker->term, &options->clock));
+           !pl_worker_is_spread(worker->base);
 }
 
 static void hand_over(struct worker *worker, struct pl_operation *op, int rc)
 {
     struct pl_procedures *procedures = worker->procedures;
 
+    op->plan.commit->term = worker->term;
     if (rc == 0 && has_read_one_moment(worker, op))
         op->plan.commit->reads.len = 0;
     if (rc == 0 && procedures->direct != NULL && !pl_procedure_call_of(op)->skips_run)

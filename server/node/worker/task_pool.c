@@ -188,17 +188,22 @@ static bool is_stopping(const struct worker *worker)
 /* In a cluster, PL_ENOTLEADER lets a client's request be forwarded to the next leader. */
 static int refusal(const struct pl_task_pool *pool)
 {
-    return pool->base.options.attachments->replica->lease != NULL ? PL_ENOTLEADER : PL_ECLOSED;
+    return pool->base.options.attachments->replica->lead != NULL ? PL_ENOTLEADER : PL_ECLOSED;
 }
 
 static int check_may_run(void *state)
 {
     const struct worker *worker = state;
     const struct pl_workers_options *options = &worker->pool->base.options;
-    const struct pl_lease *lease = options->attachments->replica->lease;
-    bool is_leader = lease == NULL || pl_lease_holds(lease, worker->base->term, &options->clock);
+    const struct pl_lead *lead = options->attachments->replica->lead;
+    bool is_leader = lead == NULL || pl_lead_lasts(lead, worker->base->term);
 
     return is_leader && !must_interrupt(worker->pool) ? 0 : refusal(worker->pool);
+}
+
+static int confirm_lead(void *state)
+{
+    return pl_worker_confirm_lead(((const struct worker *)state)->base);
 }
 
 static bool is_outdated(void *state, struct pl_operation *request)
@@ -266,6 +271,7 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
                                     .clock = options->clock,
                                     .database_id = worker->pool->database_id,
                                     .check = check_may_run,
+                                    .confirm = confirm_lead,
                                     .is_outdated = is_outdated,
                                     .state = worker };
     int rc =

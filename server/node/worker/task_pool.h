@@ -17,7 +17,7 @@ struct pl_task_pool;
 struct pl_task_work {
     /** Called exactly once, also during shutdown. It may free the work. `context->script` may be NULL. */
     void (*run)(struct pl_task_work *work, struct pl_trigger_context *context);
-    uint64_t term;    /* of the lease: the work's tasks are aborted when this term of leadership ends */
+    uint64_t term;    /* the work's tasks are aborted when this term of leadership ends */
     uint64_t task_id; /* for the wait limit: a trigger's id, or the hash of a job's name */
     struct pl_task_work *next;
 };

@@ -59,9 +59,9 @@ static void wake_dispatcher(void *state)
 /* 0 on a follower. A single node always leads. */
 static uint64_t lead_term(const struct pl_tasks *tasks)
 {
-    const struct pl_lease *lease = tasks->options.attachments->replica->lease;
+    const struct pl_lead *lead = tasks->options.attachments->replica->lead;
 
-    return lease == NULL ? 1 : pl_lease_term(lease);
+    return lead == NULL ? 1 : pl_lead_term(lead);
 }
 
 static uint64_t now_ns(const struct pl_tasks *tasks)

@@ -63,7 +63,7 @@ struct pl_triggers {
     struct pl_schedule *schedule;
     struct pl_snapshot *snapshot; /* for what the group owns; NULL on a single server */
     struct pl_tables *known;      /* the tables that the schedule has learned; NULL: none yet */
-    uint64_t term;                /* of the lease then */
+    uint64_t term;                /* in which this node led then */
     struct pl_operation_queue requests;
     bool request_runs; /* only one worker at a time handles dead letters */
 };
@@ -210,24 +210,22 @@ int pl_triggers_init_context(struct pl_worker *worker, struct pl_trigger_context
 /* In a cluster the node that leads runs the triggers. */
 static bool leads(const struct pl_triggers *triggers)
 {
-    const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
+    const struct pl_lead *lead = triggers->pool.options.attachments->replica->lead;
 
-    return lease == NULL || pl_lease_term(lease) != 0;
+    return lead == NULL || pl_lead_term(lead) != 0;
 }
 
-bool pl_triggers_have_lease(const struct pl_triggers *triggers)
+int pl_triggers_confirm_lead(const struct pl_triggers *triggers)
 {
-    const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
-
-    return lease == NULL || pl_lease_holds(lease, pl_lease_term(lease), &triggers->pool.options.clock);
+    return pl_replica_confirm_lead(triggers->pool.options.attachments->replica);
 }
 
 /* What the lanes know is from before another node led: they end, and begin where their triggers have come meanwhile. */
 static void forget_last_lead(struct pl_triggers *triggers)
 {
     static const struct pl_tables none;
-    const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
-    uint64_t term = lease == NULL ? 0 : pl_lease_term(lease);
+    const struct pl_lead *lead = triggers->pool.options.attachments->replica->lead;
+    uint64_t term = lead == NULL ? 0 : pl_lead_term(lead);
 
     if (term == triggers->term)
         return;
@@ -651,7 +649,7 @@ uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms)
 static void refuse_request(const struct pl_triggers *triggers, struct pl_operation *op)
 {
     pl_operation_fail(
-        op, triggers->pool.options.attachments->replica->lease != NULL ? PL_ENOTLEADER : PL_ECLOSED, NULL);
+        op, triggers->pool.options.attachments->replica->lead != NULL ? PL_ENOTLEADER : PL_ECLOSED, NULL);
     pl_attachment_return(op, op);
 }
 
@@ -708,7 +706,7 @@ int pl_triggers_open(struct pl_triggers *triggers)
     pthread_mutex_lock(&triggers->lock);
     rc = pl_schedule_new(&options, &triggers->schedule);
     pthread_mutex_unlock(&triggers->lock);
-    return rc != 0 || replica->lease == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
+    return rc != 0 || replica->lead == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
 }
 
 int pl_triggers_start(struct pl_triggers *triggers, uint64_t database_id)
@@ -782,7 +780,7 @@ static void save_positions(struct pl_triggers *triggers)
     struct worker *worker = &triggers->workers[0];
     uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
 
-    if (worker->watch.notified == NULL || !pl_triggers_have_lease(triggers) || !learn(triggers))
+    if (worker->watch.notified == NULL || pl_triggers_confirm_lead(triggers) != 0 || !learn(triggers))
         return;
     worker->base->term = triggers->term;
     pl_schedule_save(triggers->schedule, &worker->context, now_ns + LAST_SAVE_MS_MAX * PL_MS_NS);

@@ -84,8 +84,8 @@ void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_sched
 
 /* For letter_request.h. Any thread. */
 
-/** True on a single server too. */
-bool pl_triggers_have_lease(const struct pl_triggers *triggers);
+/** As pl_replica_confirm_lead(). */
+int pl_triggers_confirm_lead(const struct pl_triggers *triggers);
 /** Like pl_schedule_hold(). PL_EMOVED: the modules have yet to be loaded. PL_EINUSE: it is not scheduled. PL_ENOTLEADER. */
 int pl_triggers_hold(struct pl_triggers *triggers, uint32_t trigger_id,
                      const struct pl_trigger_source **source, struct pl_schedule_entry **out);

@@ -272,10 +272,28 @@ bool pl_worker_run_here(struct pl_worker *worker, struct pl_operation *op)
     return pl_router_run(pl_attachment_router(worker->attachment), op);
 }
 
+int pl_worker_confirm_lead(const struct pl_worker *worker)
+{
+    const struct pl_replica *replica = worker->pool->options.attachments->replica;
+    int rc = pl_replica_confirm_lead(replica);
+
+    if (rc != 0 || replica->lead == NULL || worker->term == 0)
+        return rc;
+    return pl_lead_lasts(replica->lead, worker->term) ? 0 : PL_ENOTLEADER;
+}
+
+/* The commit of a procedure confirms all of its reads, and any other commit confirms those that it validates. */
+static bool needs_confirmation(const struct pl_worker *worker, const struct pl_operation *op)
+{
+    return op->asked.consistent && !worker->serves_clients && op->plan.read_set == NULL;
+}
+
 static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
+    if (needs_confirmation(worker, op) && (op->reply.rc = pl_worker_confirm_lead(worker)) != 0)
+        return;
     if ((worker->limited != NULL && !pl_limited_run_allows(worker, op)) || pl_worker_relay_submit(worker, op))
         return;
     op->owner = worker;
@@ -342,13 +360,12 @@ static bool is_spread(struct pl_executor *executor)
 static bool pause_function(struct pl_executor *executor, uint32_t time_ms)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
-    const struct pl_lease *lease = worker->pool->options.attachments->replica->lease;
-    uint64_t term = lease == NULL ? 0 : pl_lease_term(lease);
+    const struct pl_lead *lead = worker->pool->options.attachments->replica->lead;
+    uint64_t term = lead == NULL ? 0 : pl_lead_term(lead);
 
     wait_for_replies(executor); /* so that no snapshot is held meanwhile */
     nanosleep(&(struct timespec){ time_ms / 1000, (long)(time_ms % 1000 * PL_MS_NS) }, NULL);
-    return !atomic_load(&worker->pool->stopping) &&
-           (lease == NULL || (term != 0 && pl_lease_term(lease) == term));
+    return !atomic_load(&worker->pool->stopping) && (lead == NULL || pl_lead_lasts(lead, term));
 }
 
 static bool pin(struct pl_executor *executor, bool pins)

@@ -126,6 +126,9 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
 /** Run `body(arg)` on the attached worker's own thread. PL_ENOMEM. */
 int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg);
 
+/** Wait until a majority has confirmed that the replica leads, in the term in which the work began. PL_ENOTLEADER. */
+int pl_worker_confirm_lead(const struct pl_worker *worker);
+
 /**
  * Like pl_router_run(), at the worker's own replica. The executor does not wait for the operation, so the caller sets its `done`,
  * and flushes the attachment.

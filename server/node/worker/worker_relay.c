@@ -30,14 +30,14 @@ bool pl_worker_is_spread(const struct pl_worker *worker)
 {
     const struct pl_replica *replica = replica_of(worker);
 
-    return replica->lease != NULL &&
+    return replica->lead != NULL &&
            (replica->group != PL_META_GROUP || atomic_load(&replica->routing->is_spread));
 }
 
 /* ---- reads of the worker's own replica ---------------------------------------------------------------- */
 
 /*
- * The router makes the same checks as for a read from another node: the lease, the partition's owner, and locks. If one fails,
+ * The router makes the same checks as for a read from another node: the term, the partition's owner, and locks. If one fails,
  * the read is left as it was, and takes the way through the relay, where it can wait or follow its partition.
  */
 
@@ -130,7 +130,7 @@ static bool query_here(struct pl_worker *worker, struct pl_operation *query, str
 /* True: `op` has its reply. */
 static bool read_here(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set)
 {
-    bool has_lost_lead = worker->term != 0 && worker->term != pl_lease_term(replica_of(worker)->lease);
+    bool has_lost_lead = worker->term != 0 && worker->term != pl_lead_term(replica_of(worker)->lead);
 
     if (op->plan.table != NULL || op->asked.run.epochs.len > 0 || has_lost_lead ||
         atomic_load(&worker->pool->stopping))
@@ -193,14 +193,11 @@ static bool read_fetched(struct pl_worker *worker, struct pl_operation *op, stru
 
 /* ---- sending ------------------------------------------------------------------------------------------ */
 
-/* A write needs the lease, because the next leader may already run the same function. */
 static int check_lead(void *state)
 {
     const struct pl_worker_relayed *relayed = state;
     const struct pl_workers *pool = relayed->worker->pool;
-    const struct pl_lease *lease = replica_of(relayed->worker)->lease;
-    bool is_leader = relayed->writes ? pl_lease_holds(lease, relayed->term, &pool->options.clock)
-                                     : relayed->term != 0 && pl_lease_term(lease) == relayed->term;
+    bool is_leader = pl_lead_lasts(replica_of(relayed->worker)->lead, relayed->term);
 
     return is_leader && !atomic_load(&pool->stopping) ? 0 : PL_ENOTLEADER;
 }
@@ -239,7 +236,7 @@ static void ask_for_newest(struct pl_operation *op, bool of_global_index)
     struct pl_operation *parts = pl_request_parts(op, &count);
 
     for (uint32_t i = 0; i < count && op->name != PL_OP_TRANSACT_GET; i++) {
-        parts[i].asked.needs_lease = true;
+        parts[i].asked.needs_leader = true;
         parts[i].asked.waits_for_locks =
             parts[i].name == PL_OP_GET || (op->name == PL_OP_QUERY && !of_global_index);
     }
@@ -260,7 +257,7 @@ static void post(struct pl_worker *worker, struct pl_operation *op, struct pl_re
                      .time = &replica_of(worker)->role->time },
         .worker = worker,
         .read_set = read_set,
-        .term = worker->term != 0 ? worker->term : pl_lease_term(replica_of(worker)->lease),
+        .term = worker->term != 0 ? worker->term : pl_lead_term(replica_of(worker)->lead),
         .writes = pl_operation_kind(op->name) != PL_OPERATION_READ,
         .next = worker->relayed,
     };
@@ -291,6 +288,8 @@ bool pl_worker_relay_submit(struct pl_worker *worker, struct pl_operation *op)
         return true;
     if (pl_operation_kind(op->name) == PL_OPERATION_READ)
         ask_for_newest(op, of_global_index);
+    else if ((op->reply.rc = pl_worker_confirm_lead(worker)) != 0)
+        return true; /* the next leader may already run the same function */
     if (!read_here(worker, op, read_set) && !read_fetched(worker, op, read_set, of_global_index) &&
         (worker->limited == NULL || pl_limited_run_allows_sending(worker, op)))
         post(worker, op, read_set);

@@ -9,12 +9,13 @@ add_library(pl_storage_raft STATIC
   group.c
   group_salvage.c
   group_start.c
+  group_status.c
   leader_clock.c
-  lease.c
   members.c
   message.c
   outline.c
   quorum.c
   receipts.c
-  state_transfer.c)
+  state_transfer.c
+  ticket.c)
 target_link_libraries(pl_storage_raft PUBLIC pl_storage_store)

@@ -2,6 +2,7 @@
 #include "storage/raft/consensus_internal.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 /*
  * The rules that keep the log safe, beside those of the Raft paper. Each has its planted fault in tests/mutants.md.
@@ -14,8 +15,9 @@
  *  5. A vote does not depend on the voter's own configuration. A voter of the newest one may stand, and one of the one
  *     before it as long as the newest is not committed; and whoever has refused a voter because its own log is newer.
  *  6. A node that has heard a leader within the least election time answers no request for votes but a transfer's. It
- *     waits as long after a start: another node may hold a lease that it has helped to grant.
- *  7. A leader that has told another to stand has no lease for the rest of the term.
+ *     waits as long after a start. Leaders of 0.6.0 rely on both, because they answer reads without a confirmation.
+ *  7. A ticket is above the clock value of every message so far, even if the clock stands still. So only the answer to a
+ *     later message confirms it.
  *  8. Only progress brings more messages, so late and doubled answers cause none.
  *  9. The configuration that counts is the newest in the log, committed or not.
  * 10. A member whose state is still being copied counts for no commit and does not stand: it could not go on alone. It votes,
@@ -79,7 +81,7 @@ static void send_copy(struct pl_consensus *c, uint16_t to)
     message->index_term = c->log.base_term;
     message->has_members = true;
     message->members = pl_outline_configuration(&c->log, c->log.base_index)->members;
-    message->clock_ns = c->now_ns;
+    message->clock_ns = pl_consensus_stamp(c);
 }
 
 /* The next entries for a member: of one term, and none behind one about members. */
@@ -100,30 +102,19 @@ static uint64_t end_of_message(const struct pl_consensus *c, const struct peer *
     return last;
 }
 
-static uint64_t clock_of(const struct pl_consensus *c, uint16_t node)
-{
-    const struct peer *peer = find_peer(c, node);
-
-    if (node == c->options.node)
-        return UINT64_MAX;
-    return peer == NULL ? 0 : peer->clock_ns;
-}
-
-/* Rule 11. Without a lease, it is when the newest message was sent that a majority has answered. Never 0. */
+/* Rule 11. Never 0. */
 static uint64_t confirmed_ns(const struct pl_consensus *c)
 {
-    uint64_t ns = pl_consensus_lease_ns(c) > c->now_ns ? c->now_ns : pl_consensus_majority(c, clock_of);
+    uint64_t ns = pl_consensus_answered(c);
 
-    return ns > 0 ? ns : 1;
+    return ns == 0 ? 1 : MIN(ns, c->stamp_ns);
 }
 
-/* Entries when there are some and the member can take them; else this is a heartbeat. */
-static void send_append(struct pl_consensus *c, struct peer *peer)
+static void send_up_to(struct pl_consensus *c, struct peer *peer, uint64_t last)
 {
     struct pl_consensus_message *message;
     const struct pl_configuration *configuration;
 
-    peer->is_held = false;
     if (peer->sent < c->log.base_index) {
         send_copy(c, peer->node);
         return;
@@ -131,9 +122,9 @@ static void send_append(struct pl_consensus *c, struct peer *peer)
     message = pl_consensus_send(c, PL_CONSENSUS_APPEND, peer->node);
     message->index = peer->sent;
     message->index_term = pl_outline_term(&c->log, peer->sent);
-    message->last = end_of_message(c, peer);
+    message->last = last;
     message->entry_term = pl_outline_term(&c->log, message->last);
-    message->clock_ns = c->now_ns;
+    message->clock_ns = pl_consensus_stamp(c);
     message->stored = confirmed_ns(c);
     configuration = pl_outline_configuration(&c->log, message->last);
     if (message->last > message->index && configuration->index == message->last) {
@@ -143,6 +134,13 @@ static void send_append(struct pl_consensus *c, struct peer *peer)
     if (message->last > peer->sent)
         peer->sent_ns = c->now_ns;
     peer->sent = message->last;
+}
+
+/* Entries when there are some and the member can take them; else this is a heartbeat. */
+static void send_append(struct pl_consensus *c, struct peer *peer)
+{
+    peer->is_held = false;
+    send_up_to(c, peer, end_of_message(c, peer));
 }
 
 /* A commit needs only one of two followers. Changes of members and handovers wait for nobody. */
@@ -178,6 +176,14 @@ static void send_to_all(struct pl_consensus *c)
 {
     for (uint32_t i = 0; i < c->peer_count; i++)
         send_append(c, &c->peers[i]);
+}
+
+/* Without entries, so that the answer waits for no disk. */
+static void ask_voters(struct pl_consensus *c, bool are_quick)
+{
+    for (struct peer *peer = c->peers; peer < c->peers + c->peer_count; peer++)
+        if (peer->is_quick == are_quick && pl_consensus_is_voter(members(c), peer->node))
+            send_up_to(c, peer, peer->sent);
 }
 
 /* ---- roles ------------------------------------------------------------------------------------------ */
@@ -251,8 +257,9 @@ static void learn_peers(struct pl_consensus *c)
                 twice = twice || peers[k].node == node;
             if (node == c->options.node || twice)
                 continue;
-            peers[count] =
-                (struct peer){ .node = node, .probing = true, .sent = c->log.last, .heard_ns = c->now_ns };
+            peers[count] = (struct peer){
+                .node = node, .probing = true, .is_quick = true, .sent = c->log.last, .heard_ns = c->now_ns
+            };
             if (known != NULL)
                 peers[count] = *known;
             count++;
@@ -336,6 +343,7 @@ void pl_consensus_lead(struct pl_consensus *c)
     c->obstructs = false; /* who leads brings its log to the others */
     c->successor = c->prompt = 0;
     c->gave = false;
+    c->round = 0;
     c->backoff_ns = 0;
     c->peer_count = 0;
     learn_peers(c);
@@ -380,7 +388,7 @@ static void learn_commit(struct pl_consensus *c, uint64_t commit, uint64_t same)
         c->commit = index;
 }
 
-/* Until the least election time has passed, this node votes for nobody else: that is what the leader's clock stands for. */
+/* Until the least election time has passed, this node votes for nobody else: rule 6. */
 static void hear(struct pl_consensus *c, const struct pl_consensus_message *message)
 {
     PL_ASSERT(c->role != PL_CONSENSUS_LEADER);
@@ -526,8 +534,10 @@ static void receive_append_reply(struct pl_consensus *c, const struct pl_consens
     if (c->role != PL_CONSENSUS_LEADER || peer == NULL)
         return;
     peer->heard_ns = c->now_ns;
-    if (message->clock_ns > peer->clock_ns)
+    if (message->clock_ns > peer->clock_ns) {
+        peer->is_quick = message->clock_ns > pl_consensus_answered(c);
         peer->clock_ns = message->clock_ns;
+    }
     /* One that copies its state may wait for just that, and nobody may be left without it who counts. */
     learn_commit(c, message->commit, c->log.last);
     if (!message->granted) {
@@ -547,7 +557,7 @@ static void receive_append_reply(struct pl_consensus *c, const struct pl_consens
     }
     if (message->stored > peer->matched) {
         peer->matched = message->stored;
-        peer->matched_ns = c->now_ns;
+        peer->matched_ns = MAX(c->now_ns, c->stamp_ns);
     }
     if (peer->sent < peer->matched || (peer->probing && message->index == peer->sent)) {
         peer->probing = false;
@@ -586,6 +596,16 @@ static uint64_t handover_limit_ns(const struct pl_consensus *c)
     return c->reluctant && !c->gave ? SLOW_HANDOVER_TIMEOUTS * c->timeout_ns : c->timeout_ns;
 }
 
+/* The quick voters have not answered in time. If the others do not either, the heartbeats repeat the question. */
+static void widen_round(struct pl_consensus *c)
+{
+    if (c->round_ns == 0 || c->now_ns - c->round_ns < LAZY_MS * MS)
+        return;
+    c->round_ns = 0;
+    if (pl_consensus_answered(c) < c->round)
+        ask_voters(c, false);
+}
+
 static void go_on_leading(struct pl_consensus *c)
 {
     if (has_lost_majority(c)) {
@@ -604,6 +624,7 @@ static void go_on_leading(struct pl_consensus *c)
     }
     if (c->now_ns < c->due_ns) {
         offer_held_entries(c);
+        widen_round(c);
         return;
     }
     c->due_ns = c->now_ns + c->heartbeat_ns;
@@ -617,7 +638,7 @@ void pl_consensus_tick(struct pl_consensus *c, uint64_t now_ns, struct pl_consen
 {
     begin(c, now_ns, step);
     if (c->term == 0 && is_alone(c) && now_ns > c->heard_ns)
-        c->due_ns = now_ns; /* a new group has had no leader whose lease could still hold */
+        c->due_ns = now_ns; /* a new group has had no leader, so rule 6 protects none */
     if (c->role == PL_CONSENSUS_LEADER)
         go_on_leading(c);
     else if (now_ns >= c->due_ns && c->vote_stored && pl_election_may_stand(c))
@@ -851,16 +872,24 @@ void pl_consensus_trim(struct pl_consensus *c, uint64_t index)
         pl_outline_trim(&c->log, index);
 }
 
-/* ---- the lease -------------------------------------------------------------------------------------- */
+/* ---- confirming the lead ---------------------------------------------------------------------------- */
 
-uint64_t pl_consensus_lease_ns(const struct pl_consensus *c)
+void pl_consensus_begin_round(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step)
 {
-    uint64_t clock_ns;
+    begin(c, now_ns, step);
+    if (!pl_consensus_wants_round(c))
+        return;
+    c->round = pl_consensus_stamp(c);
+    c->round_ns = now_ns;
+    ask_voters(c, true);
+}
 
-    if (!leads_in_own_term(c) || c->gave)
-        return 0;
-    if (is_alone(c))
-        return UINT64_MAX;
-    clock_ns = pl_consensus_majority(c, clock_of);
-    return clock_ns == 0 ? 0 : clock_ns + c->election_ns / 10 * 9;
+uint64_t pl_consensus_confirmed(const struct pl_consensus *c)
+{
+    return leads_in_own_term(c) ? pl_consensus_answered(c) : 0;
+}
+
+bool pl_consensus_is_in_office(const struct pl_consensus *c)
+{
+    return leads_in_own_term(c) && !c->gave;
 }

@@ -24,7 +24,7 @@
  *  - pl_consensus_stored() and pl_consensus_vote_stored() are called when that is so, in the same order, and not for
  *    entries that a later step has cut or replaced by a copy.
  *  - `now_ns` is read when the event has happened, and never goes back. With an older time, this node would give up too early
- *    the leader that it hears, and that counts on it for its lease.
+ *    the leader that it hears, and that may count on it (rule 6 of consensus.c).
  *  - Messages may be lost, late, doubled and out of order.
  */
 struct pl_consensus;
@@ -55,7 +55,7 @@ struct pl_consensus_message {
     uint64_t last, entry_term;
     uint64_t commit;   /* APPEND and its reply: what the sender knows to be committed */
     uint64_t stored;   /* APPEND_REPLY: up to here the log is on disk, and the leader's. APPEND: rule 11 */
-    uint64_t clock_ns; /* APPEND: the leader's. APPEND_REPLY: given back */
+    uint64_t clock_ns; /* APPEND: the leader's, or a ticket if that is higher. APPEND_REPLY: given back */
     bool trial;        /* VOTE and its reply: would you vote for me? Nothing is promised */
     bool transfer;     /* VOTE: the leader has asked for this election */
     bool granted;      /* VOTE_REPLY: the vote. APPEND_REPLY: `index` is there */
@@ -83,7 +83,7 @@ enum pl_consensus_role { PL_CONSENSUS_FOLLOWER, PL_CONSENSUS_CANDIDATE, PL_CONSE
 struct pl_consensus_options {
     uint16_t node;
     uint32_t heartbeat_ms; /* 0: 50 */
-    /** How long a node refuses to vote after hearing a leader; 0: 300. Leases rely on it, so all nodes use the same. */
+    /** How long a node refuses to vote after hearing a leader; 0: 300. Leaders of 0.6.0 rely on this time. */
     uint32_t election_ms;
     /**
      * An election starts after one to two times this long without a leader. Raised to `election_ms` if it is less.
@@ -224,10 +224,25 @@ struct pl_log_status {
 };
 struct pl_log_status pl_consensus_log_status(const struct pl_consensus *c);
 
-/**
- * Until when nobody else can lead, on this node's clock; 0: there is no lease, UINT64_MAX: there is nobody else. Strong
- * reads look at the clock after they have read.
+/** True if it leads, has committed an entry of its term, and has told no other node to stand. */
+bool pl_consensus_is_in_office(const struct pl_consensus *c);
+
+/*
+ * Confirming the lead, without trusting any clock. A *ticket* stands for the moment at which it is taken. It is confirmed when a
+ * majority has answered a later message, which proves that no other node had been elected at that moment. Any APPEND will do, but
+ * a *round* is the quickest: one without entries, to as few voters as make a majority. The others are asked after 10 ms. One
+ * round is under way at a time, and all tickets that are taken meanwhile share the next.
  */
-uint64_t pl_consensus_lease_ns(const struct pl_consensus *c);
+
+/** Tickets never fall, and are never 0. */
+uint64_t pl_consensus_take_ticket(struct pl_consensus *c);
+/** True if a ticket waits for pl_consensus_begin_round(), which is an event. */
+bool pl_consensus_wants_round(const struct pl_consensus *c);
+void pl_consensus_begin_round(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step);
+/**
+ * Tickets up to this one are confirmed. It is also a time on this node's clock, at which the node has led. 0: it does not lead, or
+ * has committed nothing in its term. UINT64_MAX: it is the only voter.
+ */
+uint64_t pl_consensus_confirmed(const struct pl_consensus *c);
 
 #endif

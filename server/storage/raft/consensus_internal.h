@@ -8,9 +8,10 @@
 /**
  * What the files of consensus share, and nobody else sees:
  *
- *     consensus.c         the log of a leader and of its followers, leases, events
+ *     consensus.c         the log of a leader and of its followers, confirmations, events
  *     election.c          who may stand, who gets a vote, who has won
  *     quorum.c            who votes, and what a majority has reached
+ *     ticket.c            the numbers by which a majority confirms the lead
  *     fork.c              members whose committed entries are not the leader's
  *     consensus_status.c  what callers may ask about the present state
  */
@@ -28,6 +29,7 @@ struct peer {
     uint64_t heard_ns;   /* when it has last answered; or since when it is a member */
     uint64_t sent_ns;    /* when entries were last sent to it; 0: the next ones must not wait */
     bool is_held;        /* entries wait for it: see pl_consensus_set_lazy() */
+    bool is_quick;       /* its last answer came before that of a majority, so a round asks it first */
 };
 
 struct pl_consensus {
@@ -71,9 +73,13 @@ struct pl_consensus {
     uint32_t peer_count;
     uint16_t successor; /* the lead is being handed over to it; 0: no */
     uint64_t successor_ns;
-    bool gave;       /* it was told to stand */
-    bool is_lazy;    /* see pl_consensus_set_lazy() */
-    uint16_t prompt; /* the follower that was last ahead of the other; 0: none yet */
+    bool gave;         /* it was told to stand */
+    bool is_lazy;      /* see pl_consensus_set_lazy() */
+    uint16_t prompt;   /* the follower that was last ahead of the other; 0: none yet */
+    uint64_t stamp_ns; /* the clock value of its newest message, in any term */
+    uint64_t ticket;   /* the newest that was taken */
+    uint64_t round;    /* the clock value of the last round in this term; 0: none */
+    uint64_t round_ns; /* when that began; 0: all voters have been asked */
 };
 
 /* ---- consensus.c ---- */
@@ -101,6 +107,13 @@ bool pl_consensus_is_voter(const struct pl_members *members, uint16_t node);
 /** The greatest value that a majority has reached; in a joint configuration, a majority of both halves. */
 uint64_t pl_consensus_majority(const struct pl_consensus *c,
                                uint64_t (*value_of)(const struct pl_consensus *c, uint16_t node));
+
+/* ---- ticket.c ---- */
+
+/** The clock value for a leader's next message: rule 7. */
+uint64_t pl_consensus_stamp(struct pl_consensus *c);
+/** That of the newest message that a majority has answered in this term. UINT64_MAX: this node is a majority. */
+uint64_t pl_consensus_answered(const struct pl_consensus *c);
 
 /* ---- fork.c ---- */
 

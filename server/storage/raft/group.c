@@ -664,6 +664,14 @@ uint64_t pl_group_close(struct pl_group *group, uint64_t now_ns)
     return index;
 }
 
+void pl_group_begin_round(struct pl_group *group, uint64_t now_ns)
+{
+    struct pl_consensus_step step;
+
+    pl_consensus_begin_round(group->consensus, now_ns, &step);
+    carry_out(group, &step, NULL, false);
+}
+
 bool pl_group_change_members(struct pl_group *group, uint64_t now_ns, const struct pl_members *to)
 {
     struct pl_consensus_step step;
@@ -782,21 +790,6 @@ bool pl_group_wants_sync(const struct pl_group *group)
            pl_journal_end(group->journal) > pl_journal_written(group->journal);
 }
 
-uint64_t pl_group_term(const struct pl_group *group)
-{
-    return pl_consensus_term(group->consensus);
-}
-
-uint64_t pl_group_lead_term(const struct pl_group *group)
-{
-    return group->lead_term;
-}
-
-uint64_t pl_group_lead_index(const struct pl_group *group)
-{
-    return group->lead_index;
-}
-
 bool pl_group_is_alone(const struct pl_group *group)
 {
     const struct pl_members *members;
@@ -808,36 +801,11 @@ bool pl_group_is_alone(const struct pl_group *group)
            members->old_voter_count == 0 && members->learner_count == 0;
 }
 
-uint16_t pl_group_leader(const struct pl_group *group)
-{
-    return group->consensus == NULL ? 0 : pl_consensus_leader(group->consensus);
-}
-
-const struct pl_consensus *pl_group_consensus(const struct pl_group *group)
-{
-    return group->consensus;
-}
-
-uint64_t pl_group_last(const struct pl_group *group)
-{
-    return pl_consensus_last(group->consensus);
-}
-
 uint64_t pl_group_applicable(const struct pl_group *group)
 {
     uint64_t commit = pl_consensus_commit(group->consensus);
 
     return commit < group->stored ? commit : group->stored;
-}
-
-uint64_t pl_group_term_of(const struct pl_group *group, uint64_t index)
-{
-    return pl_consensus_term_of(group->consensus, index);
-}
-
-uint64_t pl_group_first(const struct pl_group *group)
-{
-    return group->entries.first;
 }
 
 int pl_group_entry(struct pl_group *group, uint64_t index, struct pl_bytes *out, struct pl_reason *why)
@@ -862,9 +830,9 @@ uint64_t pl_group_position(const struct pl_group *group, uint64_t index)
     return group->open_count > 0 ? group->open_begin : pl_journal_end(group->journal);
 }
 
-uint64_t pl_group_lease_ns(const struct pl_group *group)
+uint64_t pl_group_take_ticket(struct pl_group *group)
 {
-    return group->consensus == NULL ? UINT64_MAX : pl_consensus_lease_ns(group->consensus);
+    return group->consensus == NULL ? 1 : pl_consensus_take_ticket(group->consensus);
 }
 
 uint64_t pl_group_keep_from(const struct pl_group *group, uint64_t position)

@@ -210,8 +210,10 @@ int pl_group_entry(struct pl_group *group, uint64_t index, struct pl_bytes *out,
 struct pl_group_head pl_group_head_at(const struct pl_group *group, uint64_t index);
 uint64_t pl_group_position(const struct pl_group *group, uint64_t index);
 
-/** Until when nobody else can lead, monotonic; see pl_consensus_lease_ns(). */
-uint64_t pl_group_lease_ns(const struct pl_group *group);
+/** See pl_consensus_take_ticket(). On a single server every ticket is confirmed, and there are no rounds. */
+uint64_t pl_group_take_ticket(struct pl_group *group);
+void pl_group_begin_round(struct pl_group *group, uint64_t now_ns);
+uint64_t pl_group_confirmed(const struct pl_group *group);
 
 /** Write the vote again, so that it outlives what is trimmed. */
 int pl_group_repeat_vote(struct pl_group *group, struct pl_reason *why);

@@ -57,14 +57,19 @@ static struct pl_group_rpc *push(struct pl_rpc_queue *queue, uint16_t group, uin
     return rpc;
 }
 
-void pl_rpc_queue_add(struct pl_rpc_queue *queue, uint16_t group, struct pl_buf *bytes)
+void pl_rpc_queue_add_after(struct pl_rpc_queue *queue, uint16_t group, struct pl_buf *bytes, uint64_t batch)
 {
-    struct pl_group_rpc *rpc = push(queue, group, 0);
+    struct pl_group_rpc *rpc = push(queue, group, batch);
 
     if (rpc != NULL)
         rpc->bytes = *bytes;
     else
         pl_buf_deinit(bytes);
+}
+
+void pl_rpc_queue_add(struct pl_rpc_queue *queue, uint16_t group, struct pl_buf *bytes)
+{
+    pl_rpc_queue_add_after(queue, group, bytes, 0);
 }
 
 static struct pl_group_rpc *open_rpc(struct pl_rpc_queue *queue, uint16_t group, uint64_t batch)

@@ -74,6 +74,8 @@ void pl_rpc_queue_clear(struct pl_rpc_queue *queue);
 
 /** Add a complete RPC. Takes `bytes`. */
 void pl_rpc_queue_add(struct pl_rpc_queue *queue, uint16_t group, struct pl_buf *bytes);
+/** The same, but it leaves only when `batch` is applied. */
+void pl_rpc_queue_add_after(struct pl_rpc_queue *queue, uint16_t group, struct pl_buf *bytes, uint64_t batch);
 
 /** Add `queue->message`, which is empty afterwards. It leaves when `batch` is applied; 0: at once. */
 void pl_rpc_queue_send(struct pl_rpc_queue *queue, uint16_t group, enum pl_group_message_kind kind,

@@ -50,7 +50,7 @@ describe("perilune node #threads", function()
       cluster.wait_until(name .. " leads", function() -- on a busy machine an election may follow
         command("n1", "lead", name)
         local stats = cluster.ask(name, "STATS")
-        return stats.role == "leader" and stats.lease_ms > 0 and cluster.row("n1", name).leads == 64
+        return stats.role == "leader" and cluster.row("n1", name).leads == 64
       end)
     end
     local after = cluster.ask("n3", "STATS")

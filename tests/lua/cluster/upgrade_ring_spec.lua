@@ -52,17 +52,31 @@ describe("nodes of the previous release #long #direct", function()
     for i = 2, count do ring.start("n" .. i) end
   end
 
-  --- Upgrade one node after the other while a client writes at the next one. Every second node is killed.
+  --- Tell ring_reading_writer.lua where the nodes listen now.
+  local function publish_addresses()
+    local file = assert(io.open(folder .. "/writing.new", "w"))
+    for _, node in pairs(nodes) do
+      if node.peer and not node.down then file:write(node.address, "\n") end
+    end
+    file:close()
+    assert(os.rename(folder .. "/writing.new", folder .. "/writing.nodes"))
+  end
+
+  --- Upgrade one node after the other while a client writes at the next one, and reads at all. Every second node
+  -- is killed.
   ---@param count integer
   ---@param upgraded fun(name: string) called while the client writes
   ---@param program? string to go back to, instead
   local function upgrade_all(count, upgraded, program)
+    ring.writer = "ring_reading_writer"
+    publish_addresses()
     for i = 1, count do
       local name, other = "n" .. i, "n" .. i % count + 1
       ring.start_writers(other)
       take_down(name, i % 2 == 0)
       ring.programs[name] = program
       ring.start(name)
+      publish_addresses()
       cluster.wait_until_safe(name)
       upgraded(name)
       ring.stop_writers(true)

@@ -16,7 +16,7 @@ static const char *const pks[KEYS / 2] = { "a", "b", "c", "d" }, *const tails[2]
 
 struct replica {
     struct pl_invalidations *invalidations;
-    struct pl_lease lease;
+    struct pl_lead lead;
     uint32_t epochs[PARTITIONS];
 };
 
@@ -104,10 +104,10 @@ static void elect(int id)
     struct group *group = &world.groups[id];
     struct replica *old = leader_of(id);
 
-    pl_lease_grant(&old->lease, group->term, now_ns);
+    pl_lead_publish(&old->lead, 0, false);
     group->leader = (group->leader + 1) % REPLICAS;
     memcpy(leader_of(id)->epochs, old->epochs, sizeof old->epochs);
-    pl_lease_grant(&leader_of(id)->lease, ++group->term, UINT64_MAX);
+    pl_lead_publish(&leader_of(id)->lead, ++group->term, false);
 }
 
 static void move(uint32_t partition)
@@ -194,7 +194,7 @@ static void watch_answered(struct event *event)
 static void watch_arrived(struct event *event)
 {
     struct pl_watch_source source = { .invalidations = event->replica->invalidations,
-                                      .lease = &event->replica->lease,
+                                      .lead = &event->replica->lead,
                                       .clock = { .monotonic_ns = read_clock },
                                       .random = { draw, &world.random },
                                       .database = "d1",

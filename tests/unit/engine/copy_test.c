@@ -214,7 +214,7 @@ static void a_copy_that_was_interrupted_keeps_nobody_from_leading(void)
         for (int i = 0; i < TURNS && pl_shard_stats(pair.newcomer.shard).copied_percent < 50; i++)
             turn_pair(&pair);
         vote.index = pl_shard_stats(pair.newcomer.shard).applied_entry;
-        vote.index_term = pl_lease_term(pl_shard_lease(pair.leader.shard));
+        vote.index_term = pl_lead_term(pl_shard_lead(pair.leader.shard));
         prepare_put(&pair.leader, &op, "{\"P\":\"late\"}");
         pl_shard_submit(pair.leader.shard, &op);
         pl_shard_turn(pair.leader.shard);

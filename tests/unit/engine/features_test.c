@@ -17,7 +17,7 @@ static struct pl_datadir_facts facts_on_disk(struct rig *r)
 
 static void submit_put(struct rig *r, struct pl_operation *op, pl_feature_set features)
 {
-    if (pl_shard_lease(r->shard) != NULL && pl_shard_wants_prepare(r->shard))
+    if (pl_shard_lead(r->shard) != NULL && pl_shard_wants_prepare(r->shard))
         CHECK(pl_shard_run_prepare(r->shard, &r->why) == 0);
     prepare_put(r, op, "{\"P\":\"new\"}");
     op->features = features;

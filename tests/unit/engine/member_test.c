@@ -251,45 +251,6 @@ static void a_write_waits_for_a_majority(void)
     end(&r);
 }
 
-/* Its snapshot may be from before what other leaders have committed. */
-static void a_read_that_began_before_the_lead_has_no_lease(void)
-{
-    const struct pl_lease *lease;
-    uint64_t before;
-    struct rig r;
-
-    begin_one_of_three(&r);
-    lease = pl_shard_lease(r.shard);
-    before = pl_lease_term(lease);
-    elect(&r);
-    CHECK(!pl_lease_holds(lease, before, &r.options.clock));
-    CHECK(pl_lease_holds(lease, pl_lease_term(lease), &r.options.clock));
-    end(&r);
-}
-
-/* It tells of a state that may be an old one, once another node can lead. */
-static void a_reply_without_an_entry_waits_for_a_lease(void)
-{
-    struct pl_operation op;
-    struct rig r;
-
-    begin_one_of_three(&r);
-    elect(&r);
-    create_things(&r);
-    CHECK(pl_lease_term(pl_shard_lease(r.shard)) != 0);
-    for (int i = 0; i < 40; i++)
-        pass_ms(&r, 10);
-    CHECK(pl_shard_stats(r.shard).leads);
-    CHECK(!pl_lease_holds(pl_shard_lease(r.shard), pl_lease_term(pl_shard_lease(r.shard)), &r.options.clock));
-    CHECK(prepare(&r, &op, PL_OP_DELETE, "{\"P\":\"nobody\"}") == 0);
-    pl_shard_submit(r.shard, &op);
-    run_until_idle(&r);
-    CHECK(pl_shard_take(r.shard) == NULL);
-    CHECK(follow(&r) && pl_shard_take(r.shard) == &op && op.reply.rc == 0);
-    pl_operation_deinit(&op);
-    end(&r);
-}
-
 /* Node 3 leads and cuts the entry off. Then node 2 leads, which still has it. */
 static void a_write_whose_entry_was_cut_may_still_happen(void)
 {
@@ -335,7 +296,7 @@ static void follow_another(struct rig *r)
     struct pl_buf entry = { 0 };
 
     append.index = pl_shard_stats(r->shard).applied_entry;
-    append.index_term = pl_lease_term(pl_shard_lease(r->shard));
+    append.index_term = pl_lead_term(pl_shard_lead(r->shard));
     append.last = append.commit = append.index + 1;
     append.term = append.entry_term = append.index_term + 1;
     say(r, 3, append, nothing_at(&entry, append.last, append.entry_term));
@@ -846,7 +807,7 @@ static void a_member_that_lags_gets_entries_in_messages_of_1_mib(void)
     create_things(&r);
     lost.last = pl_shard_stats(r.shard).applied_entry;
     lost.index = lost.last + 1;
-    lost.entry_term = lost.term = pl_lease_term(pl_shard_lease(r.shard));
+    lost.entry_term = lost.term = pl_lead_term(pl_shard_lead(r.shard));
     for (int i = 0; i < WRITES; i++) {
         if (pl_shard_wants_prepare(r.shard))
             CHECK(pl_shard_run_prepare(r.shard, &r.why) == 0);
@@ -907,7 +868,7 @@ static void a_vote_outlives_trimming(void)
         follow(&r);
     }
     checkpoint_and_trim(&r);
-    vote.index_term = vote.term = pl_lease_term(pl_shard_lease(r.shard));
+    vote.index_term = vote.term = pl_lead_term(pl_shard_lead(r.shard));
     reopen(&r, false);
     pass_ms(&r, 300); /* it answers no vote before */
     pl_group_message_free(sent(&r, PL_CONSENSUS_VOTE_REPLY));
@@ -1044,8 +1005,6 @@ int main(void)
     RUN(a_member_that_has_less_than_it_answered_for_does_not_start);
     RUN(a_node_cannot_have_two_votes);
     RUN(a_write_waits_for_a_majority);
-    RUN(a_read_that_began_before_the_lead_has_no_lease);
-    RUN(a_reply_without_an_entry_waits_for_a_lease);
     RUN(a_write_whose_entry_was_cut_may_still_happen);
     RUN(only_the_leader_does_what_nobody_asks_for);
     RUN(small_writes_gather_until_a_crowded_entry_is_applied);

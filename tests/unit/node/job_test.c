@@ -14,7 +14,7 @@ static struct node {
     struct pl_executor executor;
     struct pl_task task;
     struct pl_job job;
-    bool has_lease;
+    bool leads;
 } a, b, *leader;
 
 static struct pl_buf stored;
@@ -84,9 +84,9 @@ static void wait_for_nothing(struct pl_executor *executor)
     (void)executor;
 }
 
-static int check_lease(void *node)
+static int check_lead(void *node)
 {
-    return ((struct node *)node)->has_lease ? 0 : PL_ENOTLEADER;
+    return ((struct node *)node)->leads ? 0 : PL_ENOTLEADER;
 }
 
 static uint64_t monotonic_ns(void *state)
@@ -107,7 +107,7 @@ static void load(struct node *node, const char *fields)
     struct pl_task_options options = { .settings = &settings,
                                        .executor = &node->executor,
                                        .clock = { monotonic_ns, wall_ms },
-                                       .check = check_lease,
+                                       .check = check_lead,
                                        .state = node };
     struct pl_script_file file = { .name = pl_str("jobs.lua") };
     char text[200];
@@ -118,7 +118,7 @@ static void load(struct node *node, const char *fields)
     pl_script_free(node->job.script);
     *node = (struct node){ .executor = { .submit = submit, .wait = wait_for_nothing, .partition_count = 1 },
                            .job = { .task = &node->task, .node = node == &a ? "a" : "b" },
-                           .has_lease = true };
+                           .leads = true };
     pl_task_init(&node->task, &options);
     CHECK(pl_script_load(&(struct pl_script_limits){ 0 }, options.clock, NULL, &file, 1, &node->job.script,
                          NULL) == 0);
@@ -197,7 +197,7 @@ static void a_follower_runs_nothing(void)
 {
     begin();
     CHECK(step(&b, NOON_S) == PL_ENOTLEADER && runs == 0);
-    b.has_lease = false;
+    b.leads = false;
     CHECK(pl_job_run(&b.job, NOON_S, &result, NULL) == 0);
     CHECK(result.rc == PL_ENOTLEADER && !result.ran && runs == 0);
 }

@@ -64,7 +64,7 @@ static void with_slack_a_node_stands_later_and_waits_longer_for_its_followers(vo
     pl_consensus_set_slack(c, 1000);
     elect(c, 700 * MS, &step);
     pl_consensus_tick(c, 3300 * MS, &step);
-    CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && pl_consensus_lease_ns(c) == 0);
+    CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && pl_consensus_confirmed(c) == 0);
     pl_consensus_tick(c, 3301 * MS, &step);
     CHECK(pl_consensus_role(c) == PL_CONSENSUS_FOLLOWER);
     pl_consensus_tick(c, 4600 * MS, &step);
@@ -115,7 +115,7 @@ static void a_node_without_a_vote_gives_up_a_silent_leader(void)
     pl_consensus_free(c);
 }
 
-/* Before its restart it may have granted a lease to the leader. */
+/* Before its restart it may have answered a leader of 0.6.0, which counts on it. */
 static void a_node_that_has_just_started_votes_for_nobody(void)
 {
     struct pl_consensus *c = open_at(5000 * MS, 3, 3);
@@ -151,9 +151,9 @@ static void a_single_voter_waits_too_and_then_leads_alone(void)
     CHECK(step.store_vote && pl_consensus_role(c) == PL_CONSENSUS_CANDIDATE);
     pl_consensus_vote_stored(c, 601 * MS, 2, &step);
     CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && step.first == 1 && step.last == 1);
-    CHECK(pl_consensus_lease_ns(c) == 0);
+    CHECK(pl_consensus_confirmed(c) == 0);
     pl_consensus_stored(c, 602 * MS, 1, 2, &step);
-    CHECK(pl_consensus_commit(c) == 1 && pl_consensus_lease_ns(c) == UINT64_MAX);
+    CHECK(pl_consensus_commit(c) == 1 && pl_consensus_confirmed(c) == UINT64_MAX);
     CHECK(pl_consensus_append(c, 603 * MS, &step) == 2 && step.term == 2 && !step.received);
     pl_consensus_free(c);
 }
@@ -166,7 +166,7 @@ static void a_follower_takes_nothing_from_programs(void)
 
     CHECK(pl_consensus_append(c, MS, &step) == 0 && step.first == 0);
     CHECK(!pl_consensus_change(c, MS, &members, &step) && !pl_consensus_give(c, MS, 2, &step));
-    CHECK(pl_consensus_lease_ns(c) == 0 && pl_consensus_leader(c) == 0);
+    CHECK(pl_consensus_confirmed(c) == 0 && pl_consensus_leader(c) == 0);
     pl_consensus_free(c);
 }
 
@@ -271,14 +271,14 @@ static void a_leader_that_is_to_be_alone_is_not_yet(void)
     pl_consensus_receive(c, 602 * MS, &answer, &step);
     CHECK(pl_consensus_change(c, 603 * MS, &members, &step));
     pl_consensus_stored(c, 604 * MS, 2, 1, &step);
-    CHECK(pl_consensus_commit(c) == 1 && pl_consensus_lease_ns(c) == 870 * MS);
+    CHECK(pl_consensus_commit(c) == 1 && pl_consensus_confirmed(c) == 600 * MS);
     answer.index = answer.stored = 2;
     pl_consensus_receive(c, 605 * MS, &answer, &step);
-    CHECK(pl_consensus_commit(c) == 2 && step.first == 3 && pl_consensus_lease_ns(c) == UINT64_MAX);
+    CHECK(pl_consensus_commit(c) == 2 && step.first == 3 && pl_consensus_confirmed(c) == UINT64_MAX);
     pl_consensus_free(c);
 }
 
-/* While a script held up this node, its last heartbeat was repeated to the others. Their answers renew no lease. */
+/* While a script held up this node, its last heartbeat was repeated to the others. Their answers confirm nothing new. */
 static void answers_to_old_heartbeats_keep_the_lead(void)
 {
     struct pl_consensus *c = open_at(0, 0, 3);
@@ -295,10 +295,10 @@ static void answers_to_old_heartbeats_keep_the_lead(void)
     elect(c, 600 * MS, &step);
     pl_consensus_stored(c, 601 * MS, 1, 1, &step);
     pl_consensus_receive(c, 602 * MS, &answer, &step);
-    CHECK(pl_consensus_lease_ns(c) == 870 * MS);
+    CHECK(pl_consensus_confirmed(c) == 600 * MS);
     pl_consensus_receive(c, 1700 * MS, &answer, &step);
     pl_consensus_tick(c, 1700 * MS, &step);
-    CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && pl_consensus_lease_ns(c) == 870 * MS);
+    CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && pl_consensus_confirmed(c) == 600 * MS);
     pl_consensus_free(c);
 }
 
@@ -328,12 +328,71 @@ static void a_heartbeat_says_until_when_no_other_has_led(void)
     pl_consensus_stored(c, 601 * MS, 1, 1, &step);
     CHECK(confirmed_at(c, 650 * MS) == 1); /* 0 would mean an older release */
     pl_consensus_receive(c, 660 * MS, &answer, &step);
-    CHECK(confirmed_at(c, 800 * MS) == 800 * MS);
+    CHECK(confirmed_at(c, 800 * MS) == 600 * MS);
     CHECK(confirmed_at(c, 900 * MS) == 600 * MS);
 
-    answer.clock_ns = 800 * MS; /* too slow for a lease */
+    answer.clock_ns = 800 * MS;
     pl_consensus_receive(c, 1100 * MS, &answer, &step);
     CHECK(confirmed_at(c, 1100 * MS) == 800 * MS);
+    pl_consensus_free(c);
+}
+
+/* Returns the clock value of a round, which must go to exactly these nodes, a bit for each. */
+static uint64_t check_round(const struct pl_consensus_step *step, uint32_t nodes)
+{
+    uint32_t asked = 0;
+
+    for (uint32_t i = 0; i < step->message_count; i++) {
+        CHECK(step->messages[i].kind == PL_CONSENSUS_APPEND &&
+              step->messages[i].last == step->messages[i].index);
+        asked |= 1U << step->messages[i].to;
+    }
+    CHECK_MSG(asked == nodes, "%x", asked);
+    return step->messages[0].clock_ns;
+}
+
+static void answer_round(struct pl_consensus *c, uint16_t from, uint64_t clock_ns)
+{
+    struct pl_consensus_message answer = { .kind = PL_CONSENSUS_APPEND_REPLY,
+                                           .from = from,
+                                           .to = 1,
+                                           .term = 1,
+                                           .index = 1,
+                                           .stored = 1,
+                                           .clock_ns = clock_ns,
+                                           .granted = true };
+    struct pl_consensus_step step;
+
+    pl_consensus_receive(c, 600 * MS, &answer, &step);
+}
+
+/* The clock stands still until the end. */
+static void only_a_later_message_confirms_a_ticket(void)
+{
+    struct pl_consensus *c = open_at(0, 0, 3);
+    struct pl_consensus_step step;
+    uint64_t first, second, round;
+
+    elect(c, 600 * MS, &step);
+    pl_consensus_stored(c, 600 * MS, 1, 1, &step);
+    first = pl_consensus_take_ticket(c);
+    answer_round(c, 3, 600 * MS);
+    answer_round(c, 2, 600 * MS);
+    CHECK(pl_consensus_confirmed(c) != 0 && pl_consensus_confirmed(c) < first);
+
+    pl_consensus_begin_round(c, 600 * MS, &step);
+    round = check_round(&step, 1 << 3);
+    second = pl_consensus_take_ticket(c);
+    CHECK(pl_consensus_take_ticket(c) == second && !pl_consensus_wants_round(c));
+    answer_round(c, 3, round);
+    CHECK(pl_consensus_confirmed(c) >= first && pl_consensus_confirmed(c) < second);
+
+    pl_consensus_begin_round(c, 600 * MS, &step);
+    check_round(&step, 1 << 3);
+    pl_consensus_tick(c, 609 * MS, &step);
+    CHECK(step.message_count == 0);
+    pl_consensus_tick(c, 610 * MS, &step);
+    CHECK(check_round(&step, 1 << 2) >= second);
     pl_consensus_free(c);
 }
 
@@ -464,7 +523,7 @@ static void a_leader_takes_over_what_a_member_knows_to_be_committed(void)
     reply.term = pl_consensus_term(c);
     reply.index = reply.stored = 6;
     pl_consensus_receive(c, 1001 * MS, &reply, &step);
-    CHECK(pl_consensus_commit(c) == 4 && pl_consensus_lease_ns(c) == 0);
+    CHECK(pl_consensus_commit(c) == 4 && pl_consensus_confirmed(c) == 0);
     pl_consensus_free(c);
 }
 
@@ -731,6 +790,7 @@ int main(void)
     RUN(a_leader_that_is_to_be_alone_is_not_yet);
     RUN(answers_to_old_heartbeats_keep_the_lead);
     RUN(a_heartbeat_says_until_when_no_other_has_led);
+    RUN(only_a_later_message_confirms_a_ticket);
     RUN(an_answer_to_an_older_term_brings_no_copy);
     RUN(where_two_logs_part_is_found_a_term_at_a_time);
     RUN(a_member_that_copies_a_state_counts_for_no_commit);

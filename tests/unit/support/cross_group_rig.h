@@ -186,7 +186,8 @@ static inline void rig_open(struct rig *rig, uint16_t group)
                                          .term = 1,
                                          .now_ns = 1000000,
                                          .may_write = rig_may_write,
-                                         .newest_batch = rig_newest_batch };
+                                         .newest_batch = rig_newest_batch,
+                                         .confirming_batch = rig_newest_batch };
 }
 
 /** Zeroes are allowed. */

@@ -37,7 +37,7 @@ static inline void begin_member(struct rig *r)
     CHECK_MSG(open_member(r, 1) == 0, "%s", r->why.text);
 }
 
-/* A start may be within another node's lease, so even a node that is alone waits before it leads. */
+/* A leader of 0.6.0 may count on a node for a while after its start, so even a node that is alone waits before it leads. */
 static inline void wait_for_lead(struct rig *r)
 {
     for (int i = 0; i < 100 && !pl_shard_stats(r->shard).leads; i++) {

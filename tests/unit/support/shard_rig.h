@@ -170,7 +170,7 @@ static inline void put(struct rig *r, const char *json)
     struct pl_operation op;
 
     /* A member's writes wait for the next segment. */
-    if (pl_shard_lease(r->shard) != NULL && pl_shard_wants_prepare(r->shard))
+    if (pl_shard_lead(r->shard) != NULL && pl_shard_wants_prepare(r->shard))
         (void)pl_shard_run_prepare(r->shard, &r->why);
     prepare_put(r, &op, json);
     pl_shard_submit(r->shard, &op);

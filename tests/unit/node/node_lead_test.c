@@ -1,31 +1,32 @@
 /* SPDX-License-Identifier: MIT */
-/* What a member of a cluster may do while it leads, and while it does not. The lease is the test's, in place of a shard's. */
+/* What a member of a cluster may do while it leads, and while it does not. The lead is the test's, in place of a shard's. */
 #include "model/json/json.h"
 #include "node/internal.h"
 #include "rig.h"
-#include "storage/raft/lease.h"
+#include "storage/raft/lead.h"
 #include "test.h"
 
 struct fixture {
     struct rig rig;
-    struct pl_lease lease;
+    struct pl_lead lead;
 };
 
-/* Attachments know the lease from their beginning. */
+/* Attachments know the lead from their beginning. */
 static void start(struct fixture *f, const char *scripts)
 {
     *f = (struct fixture){ 0 };
     rig_init(&f->rig, NULL);
     f->rig.scripts = scripts;
     CHECK_MSG(rig_open(&f->rig) == 0, "%s", f->rig.why.text);
-    f->rig.node->host->replica->lease = &f->lease;
+    f->rig.node->host->replica->lead = &f->lead;
     pl_attachment_close(f->rig.attachment);
     CHECK(pl_node_attach(f->rig.node, NULL, NULL, &f->rig.attachment) == 0);
 }
 
-static void lead(struct fixture *f, uint64_t term, uint64_t ms)
+/* As the only voter. Confirmations are tested in confirmation_test.c. */
+static void lead(struct fixture *f, uint64_t term)
 {
-    pl_lease_grant(&f->lease, term, atomic_load(&f->rig.now_ns) + ms * 1000000);
+    pl_lead_publish(&f->lead, term, term != 0);
 }
 
 /* ---- reads ------------------------------------------------------------------------------------------ */
@@ -53,31 +54,29 @@ static void check_consistent_reads(struct fixture *f, int rc)
     }
 }
 
-static void consistent_reads_need_a_lease(void)
+static void consistent_reads_need_the_lead(void)
 {
     struct fixture f;
 
     start_with_an_item(&f);
     check_consistent_reads(&f, PL_ENOTLEADER);
-    lead(&f, 7, 270);
+    lead(&f, 7);
     check_consistent_reads(&f, 0);
-    rig_pass_ms(&f.rig, 269);
-    check_consistent_reads(&f, 0);
-    rig_pass_ms(&f.rig, 1);
+    lead(&f, 0);
     check_consistent_reads(&f, PL_ENOTLEADER);
     rig_must(&f.rig, "GET Things {\"P\":\"a\"}");
     CHECK(f.rig.op.reply.has_item);
     rig_deinit(&f.rig);
 }
 
-static void a_missing_table_is_told_only_under_a_lease(void)
+static void a_missing_table_is_told_only_by_the_leader(void)
 {
     struct fixture f;
 
     start(&f, NULL);
-    lead(&f, 7, 270);
+    lead(&f, 7);
     CHECK(rig_ask(&f.rig, "GET Newest {\"P\":\"a\"}") == PL_ENOTABLE);
-    rig_pass_ms(&f.rig, 270);
+    lead(&f, 0);
     CHECK(rig_ask(&f.rig, "GET Newest {\"P\":\"a\"}") == PL_ENOTLEADER);
     rig_deinit(&f.rig);
 }
@@ -88,7 +87,7 @@ static int lose_and_lead(struct pl_operation *op, struct pl_item item)
     struct fixture *f = op->owner;
 
     (void)item;
-    lead(f, 9, 1000);
+    lead(f, 9);
     return 0;
 }
 
@@ -98,7 +97,7 @@ static void a_read_over_which_the_lead_changed_was_not_the_newest(void)
     struct fixture f;
 
     start_with_an_item(&f);
-    lead(&f, 7, 1000);
+    lead(&f, 7);
     pl_operation_init(&op, PL_OP_SCAN);
     op.asked.table_name = pl_str("Things");
     op.asked.consistent = true;
@@ -115,14 +114,14 @@ static void deferred(struct pl_operation *op)
     (void)op;
 }
 
-static void a_get_that_was_put_off_needs_the_lease_of_its_own_time(void)
+static void a_get_that_was_put_off_needs_the_lead_of_its_own_time(void)
 {
     struct pl_operation op;
     struct pl_reason why;
     struct fixture f;
 
     start_with_an_item(&f);
-    lead(&f, 7, 1000);
+    lead(&f, 7);
     pl_operation_init(&op, PL_OP_GET);
     op.asked.table_name = pl_str("Things");
     op.asked.consistent = op.asked.deferrable = true;
@@ -130,7 +129,7 @@ static void a_get_that_was_put_off_needs_the_lease_of_its_own_time(void)
     CHECK(pl_json_read_item(pl_str("{\"P\":\"a\"}"), PL_JSON_PLAIN, &op.arena, &op.bytes, &op.asked.item,
                             &why) == 0);
     CHECK(!pl_router_run(pl_attachment_router(f.rig.attachment), &op));
-    pl_lease_end(&f.lease);
+    lead(&f, 0);
     pl_attachment_flush(f.rig.attachment);
     CHECK(op.reply.rc == PL_ENOTLEADER && !op.reply.has_item);
     pl_operation_deinit(&op);
@@ -169,19 +168,18 @@ static void triggers_stand_still_unless_this_node_leads(void)
     run_triggers(&f);
     CHECK(times_told(&f, "a") == 0);
     CHECK(rig_ask(&f.rig, "DEADLETTERS Orders/tell PURGE ALL") == PL_ENOTLEADER);
-    lead(&f, 7, 1000);
+    lead(&f, 7);
     run_triggers(&f);
     CHECK(times_told(&f, "a") == 1);
-    lead(&f, 7, 1000);
     rig_must(&f.rig, "DEADLETTERS Orders/tell PURGE ALL");
-    pl_lease_end(&f.lease);
+    lead(&f, 0);
     rig_must(&f.rig, "PUT Orders {\"Id\":\"b\"}");
     run_triggers(&f);
     CHECK(times_told(&f, "b") == 0);
-    lead(&f, 8, 1000);
+    lead(&f, 8);
     run_triggers(&f);
     rig_must(&f.rig, "PUT Orders {\"Id\":\"c\"}");
-    lead(&f, 10, 1000); /* nobody here has seen that another node led in between */
+    lead(&f, 10); /* nobody here has seen that another node led in between */
     run_triggers(&f);
     CHECK(times_told(&f, "a") == 1 && times_told(&f, "b") == 1 && times_told(&f, "c") == 1);
     rig_deinit(&f.rig);
@@ -226,10 +224,10 @@ static void a_batch_is_left_to_the_next_leader_only_when_none_of_it_was_done(voi
 
 int main(void)
 {
-    RUN(consistent_reads_need_a_lease);
-    RUN(a_missing_table_is_told_only_under_a_lease);
+    RUN(consistent_reads_need_the_lead);
+    RUN(a_missing_table_is_told_only_by_the_leader);
     RUN(a_read_over_which_the_lead_changed_was_not_the_newest);
-    RUN(a_get_that_was_put_off_needs_the_lease_of_its_own_time);
+    RUN(a_get_that_was_put_off_needs_the_lead_of_its_own_time);
     RUN(triggers_stand_still_unless_this_node_leads);
     RUN(a_batch_is_left_to_the_next_leader_only_when_none_of_it_was_done);
     return test_summary();
