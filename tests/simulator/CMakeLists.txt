@@ -98,6 +98,8 @@ foreach(name read watermark absence transaction condition prepare inquiry barrie
   pl_mutant_program(${name}_unconfirmed ring_simulator $<TARGET_OBJECTS:planted_${name}_unconfirmed>)
   pl_must_fail(${name}_unconfirmed ${name}_unconfirmed 2000 1)
 endforeach()
+pl_mutant_program(planner_of_deposed ring_simulator $<TARGET_OBJECTS:planted_planner_of_deposed>)
+pl_must_fail(planner_of_deposed planner_of_deposed 2000 1048) # a seed that has shown it, which only saves time
 
 # Both safeguards of a consistent query. While writers wait for the query, the fault is too rare for a short search.
 pl_mutant_program(query_unguarded ring_simulator $<TARGET_OBJECTS:planted_query_misses_write_lock>

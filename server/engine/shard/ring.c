@@ -174,6 +174,14 @@ static uint16_t find_waiting_home(const struct pl_planner_view *view, const stru
                                                                                                  : 0;
 }
 
+/* The board then has the successor's report, and a plan by that would not fit this replica's log. */
+static bool knows_successor(const struct pl_shard *shard, const struct pl_planner_view *view, uint16_t group)
+{
+    const struct pl_board_group *known = pl_board_find(&view->board, group);
+
+    return known != NULL && known->report.term > pl_shard_lead_term(shard);
+}
+
 /* What cannot be done now is tried again with the next request. */
 static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *request,
                           struct pl_planner_step *step)
@@ -192,7 +200,8 @@ static void step_in_group(struct pl_shard *shard, const struct pl_ring_request *
         if (!is_up(&request->view, group->replicas[i].node))
             pl_shard_forget_follower(shard, group->replicas[i].id);
     pl_shard_set_last_heir(shard, find_waiting_home(&request->view, group));
-    if (pl_shard_follow_members(shard, group->version) != 0 || !pl_shard_members_are_settled(shard))
+    if (pl_shard_follow_members(shard, group->version) != 0 || !pl_shard_members_are_settled(shard) ||
+        knows_successor(shard, &request->view, group->id))
         return;
     pl_planner_next_in_group(&request->ring, group->id, &request->view, step);
     if (step->action == PL_PLAN_MEMBERS)

@@ -38,6 +38,7 @@ local MODULE = [[
 local function start(count)
   web = receiver.start "http"
   folder, nodes = ring.open("--partitions", "4", "--election-timeout-ms", "3000", "--script-hosts", web.host)
+  ring.keeps_default = { n4 = true, n5 = true, n6 = true } -- so six nodes have two groups, which share no node
   server.execute(("mkdir %s/scripts"):format(folder))
   assert(io.open(folder .. "/scripts/things.lua", "w")):write((MODULE:gsub("URL", web.url))):close()
   ring.start("n1", "--zone", "a", "--ring", "--bootstrap-expect", "1", "--scripts", folder .. "/scripts")
