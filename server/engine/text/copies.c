@@ -577,15 +577,11 @@ void pl_text_copies_end_batch(struct pl_text_copies *copies)
     copies->is_noting = copies->is_urgent = false;
 }
 
-void pl_text_copies_tick(struct pl_text_copies *copies)
+static void begin_background_work(struct pl_text_copies *copies)
 {
     struct pl_text_keeper *keeper = copies->source.keeper;
     bool has_work;
 
-    if (copies->unlisted != NULL)
-        pl_text_copies_follow(copies, copies->unlisted);
-    if (!pl_text_copies_are_needed(copies))
-        return;
     pthread_mutex_lock(&keeper->lock);
     PL_LIST_EACH (at, &copies->indexes) {
         struct listed_index *listed = pl_container_of(at, struct listed_index, link);
@@ -597,7 +593,16 @@ void pl_text_copies_tick(struct pl_text_copies *copies)
     pthread_mutex_unlock(&keeper->lock);
     if (has_work)
         collect_garbage(keeper);
-    watch_memory(keeper);
+}
+
+void pl_text_copies_tick(struct pl_text_copies *copies)
+{
+    if (pl_text_copies_are_needed(copies)) {
+        begin_background_work(copies);
+        watch_memory(copies->source.keeper);
+    }
+    if (copies->unlisted != NULL)
+        pl_text_copies_follow(copies, copies->unlisted);
 }
 
 /* ---- searches --------------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 local line_client = require "line_client"
 local polling = require "polling"
 local scratch = require "scratch"
+local server = require "server"
 local workbench = require "workbench"
 
 local BY_TEXT = { text = { Title = 3, Body = 1 }, language = "english", partition_key = "Org:S",
@@ -123,6 +124,47 @@ describe("a text index #direct", function()
     for _ in polling() do
       if client:ask "STATS":find '"text_bytes":0,' then break end
     end
+  end)
+
+  it("is loaded without a search, and any number of searches can wait for that", function()
+    local bench, client = serve()
+    finally(function() bench:close() end)
+    client:ask 'CREATE Notes {"partition_key":"Id:N"}'
+    for id = 1, 200 do client:ask('PUT Notes {"Id":%d,"Body":"w%d %s"}', id, id, ("filler "):rep(2000)) end
+    client:ask 'ALTER Notes {"indexes":{"ByText":{"text":["Body"]}}}'
+    for _ in polling() do
+      if tonumber(client:ask "STATS":match '"text_bytes":(%d+)') > 5000 then break end
+    end
+    client:ask 'ALTER Notes {"indexes":{"ByText":{"text":{"Body":2}}}}'
+    for id = 1, 100 do client:send('#%d SEARCH Notes/ByText "w%d " SELECT Id', id, id) end
+    for _ = 1, 200 do
+      local tag, rest = client:reply():match "^#(%d+) (.*)"
+      assert.is_true(rest == 'END {"count":1}' or rest:match '"Id":(%d+)' == tag, rest)
+    end
+  end)
+
+  it("can be searched through a cache, and only with the right to read its table", function()
+    local folder = scratch.directory()
+    local file = assert(io.open(folder .. "/keys", "w"))
+    file:write "root the-long-secret-of-root admin=*\nother the-long-secret-of-other read=Other\n"
+    file:close()
+    local origin = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--http", "127.0.0.1:0",
+      "--keys-file", folder .. "/keys"))
+    local cache = assert(server.start_cache(folder .. "/cache.log", origin,
+      "--access-keys", "root:the-long-secret-of-root"))
+    finally(function() cache:stop() origin:stop() end)
+    local function ask(node, id, request)
+      return (server.execute(
+        ("PERILUNE_ACCESS_KEYS=%s:the-long-secret-of-%s %s shell --connect %s --user %s -c %s 2>&1")
+        :format(id, id, server.quote(server.program), node.address, id, server.quote(request))))
+    end
+    ask(origin, "root", 'CREATE Notes {"partition_key":"Id:N","indexes":{"ByText":{"text":["Body"]}}}')
+    for _, body in ipairs { "green tea", "black tea" } do
+      ask(cache, "root", ('PUT Notes {"Id":1,"Body":"%s"}'):format(body))
+      assert.matches(body, ask(cache, "root", 'GET Notes {"Id":1}'))
+      assert.matches(body, ask(cache, "root", 'SEARCH Notes/ByText "tea" MATCH ALL SNIPPETS Body'))
+    end
+    assert.matches("AccessDeniedException", ask(origin, "other", 'SEARCH Notes/ByText "tea"'))
   end)
 
   describe("during a migration", function()

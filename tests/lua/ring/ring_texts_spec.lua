@@ -71,6 +71,21 @@ describe("text searches of a ring (PL_SEED=" .. seed .. ") #direct", function()
     end
   end)
 
+  it("agree with a scan at each node of a ring with one group", function()
+    local model = texts.new()
+    local _, nodes = ring.open("--voters", "3", "--groups", "1", "--scripts", model.scripts)
+    finally(ring.close)
+    ring.start_in_zones(3)
+    ring.wait_for_balance("n1", 3)
+    for _, node in pairs(nodes) do
+      local db <close> = assert(perilune.connect(node.address))
+      local client <close> = line_client.connect(node.address)
+      model:fill(db, 50)
+      assert.matches("^OK", client:ask "SYNC")
+      model:check(texts.by_line(client), 8)
+    end
+  end)
+
   it("fail instead of leaving out a group that is missing", function()
     local model = texts.new()
     finally(ring.close)
