@@ -424,6 +424,14 @@ static int check_vector_attribute(const struct pl_definition_reader *l,
 
 /* --- text indexes --- */
 
+/* Such as "Body:S" or "Title, Body". The index would silently find nothing. */
+static bool is_more_than_a_name(const char *text)
+{
+    const char *colon = strrchr(text, ':');
+
+    return strchr(text, ',') != NULL || (colon != NULL && pl_type_from_name(pl_str(colon + 1)) != 0);
+}
+
 /* `json` is a name in a list, or a weight under its name in `object`. */
 static int take_text_field(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                            const cJSON *object, const cJSON *json, struct pl_text_fields *fields)
@@ -437,6 +445,9 @@ static int take_text_field(const struct pl_definition_reader *l, const struct pl
         rc = pl_definition_take_integer(l, at, object, json->string, 1, PL_TEXT_WEIGHT_MAX, &weight);
     else if (!cJSON_IsString(json))
         rc = pl_definition_expected(l, &here, "the name of an attribute", json);
+    else if (is_more_than_a_name(json->valuestring))
+        rc = pl_definition_expected(l, &here, "one name without a type (or a weight, if that is its name)",
+                                    json);
     field->weight = (uint32_t)weight;
     return rc != 0 ? rc
                    : pl_definition_take_text(l, at, cJSON_IsObject(object) ? json->string : json->valuestring,

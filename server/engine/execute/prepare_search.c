@@ -45,6 +45,32 @@ int pl_prepare_search_request(struct pl_operation *op)
                : pl_search_condition_check(op->plan.filter, pl_operation_why(op));
 }
 
+/* The messages of a vector index are DynamoDB's, whose terms the user of a text index has never seen. */
+static int check_text_condition(struct pl_operation *op)
+{
+    const struct pl_index *index = op->plan.index;
+    struct pl_path_list paths =
+        op->plan.filter == NULL ? (struct pl_path_list){ 0 } : pl_condition_paths(op->plan.filter);
+    struct pl_bytes key = index->keys.partition[0].name;
+    struct pl_value tenant;
+
+    if (index->keys.partition_count > 0 &&
+        pl_search_condition_tenant(op->plan.filter, key, &tenant, NULL) != 0)
+        return pl_operation_refuse(op, PL_EINVALID,
+                                   "index %.*s has the partition key %.*s, so a search needs the condition "
+                                   "%.*s = value, once and outside of OR and NOT",
+                                   NAME(index->name), NAME(key), NAME(key));
+    for (uint32_t i = 0; i < paths.count; i++) {
+        struct pl_bytes name = paths.paths[i]->steps[0].name;
+
+        if (pl_index_find_attribute(index, name) == NULL)
+            return pl_operation_refuse(
+                op, PL_EINVALID, "a search cannot test %.*s: add it to the filters of index %.*s",
+                NAME(pl_bytes_shortened(name, PL_KEY_ATTRIBUTE_NAME_MAX)), NAME(index->name));
+    }
+    return 0;
+}
+
 static int find_index(struct pl_operation *op)
 {
     struct pl_bytes name = pl_bytes_shortened(op->asked.walk.index_name, PL_TABLE_NAME_MAX);
@@ -56,7 +82,7 @@ static int find_index(struct pl_operation *op)
         return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s%s", NAME(name),
                                    index != NULL && pl_prepare_names_causes(op) ? cause : "");
     if (index->text != NULL)
-        return 0;
+        return check_text_condition(op);
     if (index->state == PL_INDEX_BACKFILLING)
         return pl_operation_refuse(op, PL_EINVALID, PL_WORDS_BACKFILLING_VECTORS "%.*s", NAME(name));
     if (pl_value_count(*op->asked.vector) != index->vector->dimensions)

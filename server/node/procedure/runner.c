@@ -520,15 +520,19 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
         return run_query(runner, walk, write_count);
     rc = pl_migrate_and_run(runner->executor, walk);
     if (rc == 0 && write_count > 0)
-        rc = exceed_limit(runner, walk,
-                          "a query, scan or count cannot see the transaction's own writes: run it before "
-                          "them, or use db:get");
+        rc = exceed_limit(
+            runner, walk,
+            walk->asked.text != NULL
+                ? "a search cannot see the transaction's own writes: run it before them"
+                : "a query, scan or count cannot see the transaction's own writes: run it before "
+                  "them, or use db:get");
     if (rc == 0 && runner->options.strict && !walk->asked.unvalidated) {
         pl_operation_refuse(
             walk, 0,
-            "a %s that writes cannot rely on a scan, a table's count or a global index, because "
+            "a %s that writes cannot rely on %s, because "
             "concurrent writes to them are not detected: use db:get, or pass unvalidated = true",
-            runner->options.actor == PL_ACTOR_TRIGGER ? "trigger" : "procedure");
+            runner->options.actor == PL_ACTOR_TRIGGER ? "trigger" : "procedure",
+            walk->asked.text != NULL ? "a search" : "a scan, a table's count or a global index");
         pl_commit_explain(walk, site, PL_EINVALID, &runner->unvalidated);
     }
     return rc;

@@ -43,6 +43,8 @@ describe("a text index #direct", function()
       ["indexes.Any.text: expected a list of attributes"] = { language = "english" },
       ["indexes.Any.text: expected at most 16"] = { text = many },
       ["indexes.Any.text.A: expected"] = { text = { A = 101 } },
+      ['without a type (or a weight, if that is its name), found "A:S"'] = { text = { "A:S" } },
+      ['found "A, B"'] = { text = { "A, B" } },
       ["twice"] = { text = { "A", "A" } },
       ["indexes.Any.language: expected one of arabic"] = { text = { "A" }, language = "klingon" },
       ["project"] = { text = { "A" }, project = "all" },
@@ -80,6 +82,9 @@ describe("a text index #direct", function()
     scratch.invalid("ByText is a text index, which only a search can read", db:scan_page "Tickets/ByText")
     scratch.invalid("there are no snippets of State, because it is not in the text of index ByText",
       db:search("Tickets/ByText", "x", { where = own.where, snippets = { "State" } }))
+    assert.matches("needs the condition Org = value", select(2, db:search("Tickets/ByText", "x")), 1, true)
+    scratch.invalid("a search cannot test Id: add it to the filters of index ByText",
+      db:search("Tickets/ByText", "x", { where = { Org = "a", Id = 1 } }))
     assert.error_matches(function() db:search("Tickets/ByText", "x", { match = true }) end, "expected one of any, all")
   end)
 
@@ -148,6 +153,7 @@ describe("a text index #direct", function()
     local file = assert(io.open(folder .. "/keys", "w"))
     file:write "root the-long-secret-of-root admin=*\nother the-long-secret-of-other read=Other\n"
     file:close()
+    server.execute("chmod 600 " .. folder .. "/keys")
     local origin = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--http", "127.0.0.1:0",
       "--keys-file", folder .. "/keys"))
     local cache = assert(server.start_cache(folder .. "/cache.log", origin,
