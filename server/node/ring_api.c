@@ -124,10 +124,7 @@ void pl_node_receive_rpc(struct pl_node *node, uint16_t group, struct pl_bytes b
     if (delivery != NULL) {
         *delivery = (struct delivery){ .job.body = deliver, .len = bytes.len };
         memcpy(delivery->bytes, bytes.data, bytes.len);
-        if (pl_group_rpc_is_for_indexes(bytes))
-            pl_driver_run_soon(host->replica->driver, &delivery->job);
-        else
-            pl_driver_run(host->replica->driver, &delivery->job);
+        pl_driver_run(host->replica->driver, &delivery->job);
     }
     pl_host_release(host);
 }

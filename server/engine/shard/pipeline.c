@@ -403,8 +403,7 @@ struct pl_shard_pause pl_shard_pause(const struct pl_shard *shard)
     left_ns = pl_commit_pause_left_ns(pause, count, pl_shard_now_ns(shard));
     return (struct pl_shard_pause){ .is_pausing = left_ns > 0 || shard->pipeline->is_held_by_pause,
                                     .left_ns = left_ns,
-                                    .missing_writes = left_ns > 0 ? pause->awaited_writes - count : 0,
-                                    .is_busy = left_ns > 0 || pl_shard_awaits_commit(shard) };
+                                    .missing_writes = left_ns > 0 ? pause->awaited_writes - count : 0 };
 }
 
 static bool should_gather(struct pl_shard *shard)

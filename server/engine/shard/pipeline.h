@@ -76,7 +76,6 @@ struct pl_shard_pause {
     bool is_pausing; /* the shard needs a turn after `left_ns`, which may be 0 by now */
     uint64_t left_ns;
     size_t missing_writes; /* or when so many more have come */
-    bool is_busy;          /* it pauses, or awaits the commit that follows a pause. A turn is due soon */
 };
 struct pl_shard_pause pl_shard_pause(const struct pl_shard *shard);
 

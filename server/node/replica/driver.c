@@ -53,8 +53,6 @@ struct pl_driver {
     uint32_t
         deferrable; /* this many more operations may wait for a commit or a pause, whose end wakes the shard */
     struct pl_driver_job *jobs_first, *jobs_last;
-    bool has_urgent_job;
-    bool defers_jobs; /* that are not urgent */
     struct pl_operation_queue unconfirmed;
     bool awaits_round; /* its answer wakes the shard, and `unconfirmed` could not be asked for any sooner */
     struct pl_group_message *messages, **messages_end; /* of other members */
@@ -210,9 +208,9 @@ static uint64_t round_now_ms(void *state)
 /* Under the lock. */
 static bool work_waits(const struct pl_driver *driver)
 {
-    return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->has_urgent_job ||
-           (driver->jobs_first != NULL && !driver->defers_jobs) || driver->workers[PL_DISK_SYNC].done ||
-           driver->workers[PL_DISK_CHECKPOINT].done || driver->workers[PL_DISK_PREPARE].done ||
+    return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->jobs_first != NULL ||
+           driver->workers[PL_DISK_SYNC].done || driver->workers[PL_DISK_CHECKPOINT].done ||
+           driver->workers[PL_DISK_PREPARE].done ||
            (driver->unconfirmed.first != NULL && !driver->awaits_round);
 }
 
@@ -321,13 +319,11 @@ static struct pl_driver_job *take_inbox(struct pl_driver *driver, bool sleep, st
         pl_lag_note(&driver->lag, driver->stats.last_entry, driver->stats.applied_entry, now_ms());
     driver->has_left = !driver->round.hands_over;
     driver->deferrable = deferrable_count(driver, pause);
-    driver->defers_jobs = pause.is_busy;
     count_deferred(driver, driver->inbox.first);
     driver->awaits_round = pl_shard_is_confirming(driver->shard);
     while (sleep && !timed_out && may_sleep(driver))
         timed_out = !pl_sleeper_sleep(&driver->sleeper, &driver->lock, &until);
     driver->deferrable = 0;
-    driver->defers_jobs = driver->has_urgent_job = false;
     if (driver->stop)
         pl_shard_stop_background_work(driver->shard);
     pl_shard_submit(driver->shard, pl_operation_queue_take_all(&driver->inbox));
@@ -631,7 +627,7 @@ void pl_driver_learn_commit(struct pl_driver *driver, uint64_t term, uint64_t en
     pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 
-static void add_job(struct pl_driver *driver, struct pl_driver_job *job, bool is_urgent)
+void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)
 {
     job->next = NULL;
     if (!driver->threads) {
@@ -645,21 +641,7 @@ static void add_job(struct pl_driver *driver, struct pl_driver_job *job, bool is
     else
         driver->jobs_last->next = job;
     driver->jobs_last = job;
-    driver->has_urgent_job = driver->has_urgent_job || is_urgent;
-    if (!is_urgent && driver->defers_jobs)
-        pthread_mutex_unlock(&driver->lock);
-    else
-        pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
-}
-
-void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)
-{
-    add_job(driver, job, true);
-}
-
-void pl_driver_run_soon(struct pl_driver *driver, struct pl_driver_job *job)
-{
-    add_job(driver, job, false);
+    pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 
 struct call {

@@ -59,8 +59,6 @@ struct pl_driver_job {
     struct pl_driver_job *next;
 };
 void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job);
-/** The same, but a leader that is busy (struct pl_shard_pause) is not woken for it, and runs it in its next turn. */
-void pl_driver_run_soon(struct pl_driver *driver, struct pl_driver_job *job);
 
 /** The same, but it waits for `body` and returns its result. Any thread but the shard's. */
 int pl_driver_call(struct pl_driver *driver, int (*body)(struct pl_shard *shard, void *state), void *state);

@@ -11,21 +11,6 @@ void pl_group_rpc_write_head(struct pl_buf *out, enum pl_group_rpc_kind kind, ui
     pl_fields_put(out, from, 2);
 }
 
-bool pl_group_rpc_is_for_indexes(struct pl_bytes rpc)
-{
-    struct pl_fields in = { .rest = rpc };
-
-    pl_fields_require(&in, pl_fields_take(&in, 1, UINT8_MAX) == PL_GROUP_RPC_MESSAGES);
-    (void)pl_fields_take_u16(&in);
-    while (pl_fields_remain(&in)) {
-        uint64_t kind = pl_fields_take(&in, 1, UINT8_MAX);
-
-        pl_fields_require(&in, kind == PL_MESSAGE_DELIVER || kind == PL_MESSAGE_DELIVERED);
-        (void)pl_fields_take_sized(&in);
-    }
-    return !in.failed;
-}
-
 void pl_group_rpc_free(struct pl_group_rpc *rpc)
 {
     pl_buf_deinit(&rpc->bytes);

@@ -45,9 +45,6 @@ enum pl_group_message_kind {
 
 void pl_group_rpc_write_head(struct pl_buf *out, enum pl_group_rpc_kind kind, uint16_t from);
 
-/** True if all its messages are about index entries. */
-bool pl_group_rpc_is_for_indexes(struct pl_bytes rpc);
-
 struct pl_group_rpc {
     struct pl_group_rpc *next;
     uint16_t group; /* that it is for */

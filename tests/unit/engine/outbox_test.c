@@ -132,20 +132,6 @@ static void kept_records_go_at_once_when_the_group_gains_their_target(void)
     CHECK(head().removed == 3);
 }
 
-static void only_an_rpc_without_other_messages_is_for_indexes(void)
-{
-    struct pl_rpc_queue queue = { 0 };
-
-    pl_rpc_queue_send(&queue, 1, PL_MESSAGE_DELIVER, 0);
-    pl_rpc_queue_send(&queue, 1, PL_MESSAGE_DELIVERED, 0);
-    CHECK(pl_group_rpc_is_for_indexes(pl_buf_view(&queue.first->bytes)));
-    pl_rpc_queue_send(&queue, 1, PL_MESSAGE_PREPARE, 0);
-    CHECK(!pl_group_rpc_is_for_indexes(pl_buf_view(&queue.first->bytes)));
-    CHECK(!pl_group_rpc_is_for_indexes(pl_bytes("\x01\x00\x00", 3)) &&
-          !pl_group_rpc_is_for_indexes(pl_str("")));
-    pl_rpc_queue_clear(&queue);
-}
-
 int main(void)
 {
     RUN(under_load_one_change_removes_many_records);
@@ -154,7 +140,6 @@ int main(void)
     RUN(a_record_that_has_not_arrived_is_never_removed);
     RUN(a_new_leader_removes_the_kept_records_at_once_although_writes_go_on);
     RUN(kept_records_go_at_once_when_the_group_gains_their_target);
-    RUN(only_an_rpc_without_other_messages_is_for_indexes);
     end();
     return test_summary();
 }
