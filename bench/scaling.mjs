@@ -1,27 +1,30 @@
 // Are more nodes faster for clients with one request in flight? docs/internals/benchmarks.md has the method.
 //
-//   node bench/scaling.mjs [cpu] [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
+//   node bench/scaling.mjs [capacity] [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { limitCpu } from "./support/cgroup.mjs";
 import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
-import { cellsOf, measurePairs, printHead, printRow, ticks, untilIdle } from "./support/pairs.mjs";
+import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./support/pairs.mjs";
 
-/** @typedef {{ size: number, clients: number, program: string }} Setup */
+/** @typedef {{ size: number, program: string }} Setup */
 /** @typedef {Record<string, number>} Results of one run, by the titles of their rows */
-/** @typedef {(nodes: Nodes, clients: number) => Promise<Results>} Measure */
+/** @typedef {(nodes: Nodes) => Promise<Results>} Measure */
 
 const { values: { beside, quick }, positionals } =
   parseArgs({ options: { beside: { type: "string" }, quick: { type: "boolean" } }, allowPositionals: true });
-const [KEYS, SECONDS, PAIRS] = quick ? [1000, 0.5, 1] : [20000, 4, 5];
-const [QUOTA_US, PERIOD_US, TICK_US] = [1200, 10000, 10000];
-const COUNTERS = ["log_entries", "syncs", "raft_messages"];
+const [KEYS, SECONDS, PAIRS] = quick ? [1000, 0.5, 1] : [20000, 2, 5];
+const [QUOTA_US, PERIOD_US] = [1200, 10000];
+const CLIENTS_PER_GROUP = 64, CHECKPOINT_THREADS = /^pl-(checkpoint|prepare|space)/;
+const INDEXED = { partition_key: "K:S", indexes: { ByGroup: { partition_key: "G:S", sort_key: "K:S" } }, stream: "new_and_old_images" };
+// The load generator replaces these bytes by a key's digits and by a value.
+const PLAIN_PUT = ["--operation", "put"], INDEXED_PUT = ["--pattern", 'PUT Indexed {"K":"k\x01","G":"g\x01","V":"\x03"}\n'];
 
-/** @type {Record<string, { measure: Measure, rings: number[][] }>} a ring is its numbers of nodes and clients */
+/** @type {Record<string, { measure: Measure, sizes: number[], prepare?: (nodes: Nodes) => void }>} */
 const PARTS = {
-  cpu: { measure: measureCpu, rings: [[6, 64], [6, 128]] },
-  quotas: { measure: measureUnderQuotas, rings: [[6, 128], [12, 256]] },
-  idle: { measure: measureIdle, rings: [[quick ? 6 : 12, 0]] },
+  capacity: { measure: measureCapacity, sizes: [6, 12] },
+  quotas: { measure: measureUnderQuotas, sizes: [6, 12], prepare: limitNodes },
+  idle: { measure: measureIdle, sizes: [quick ? 6 : 12] },
 };
 const directory = `${positionals.find((word) => !(word in PARTS)) ?? "build/bench"}/scaling`;
 process.setMaxListeners(0); // each server and each quota adds one
@@ -36,12 +39,16 @@ const serversOf = (nodes) => [...nodes.running.values()];
 /** The load generator's options for clients that connect to any node. @param {Nodes} nodes */
 const anyPorts = (nodes) => serversOf(nodes).flatMap(({ line }) => ["--port", line]);
 
-/** The same for clients that know the groups: each node is asked only for the keys that it holds. @param {Nodes} nodes */
-async function routedPorts(nodes) {
+/**
+ * The same for clients that know the groups: each node is asked only for the keys that it holds, or only for those that it leads.
+ * @param {Nodes} nodes
+ * @param {"members" | "leaders"} to
+ */
+async function routedPorts(nodes, to) {
   /** @type {{ partitions: number, groups: { leader: string, followers: string[], partitions: number[] }[] }} */
   const ring = await nodes.ask("n1", "RING LEADERS");
   return [...nodes.running].flatMap(([name, { line }]) => {
-    const held = ring.groups.flatMap((group) => [group.leader, ...group.followers].includes(name) ? group.partitions : []);
+    const held = ring.groups.flatMap((group) => [group.leader, ...to === "members" ? group.followers : []].includes(name) ? group.partitions : []);
     const flags = Array.from({ length: ring.partitions }, (_, partition) => Number(held.includes(partition))).join("");
     return held.length > 0 ? ["--port", line, "--holds", flags] : [];
   });
@@ -50,68 +57,68 @@ async function routedPorts(nodes) {
 /**
  * @param {(string | number)[]} ports
  * @param {...(string | number)} options of the load generator
- * @returns {Promise<{ per_second: number, requests: number }>}
+ * @returns {Promise<{ per_second: number, sent: number }>}
  */
 async function load(ports, ...options) {
-  const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", "line", "--keys", KEYS, ...ports, ...options].map(String));
+  const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", "line", "--keys", KEYS, "--order-key", ...ports, ...options].map(String));
   const result = JSON.parse(stdout);
   if (result.empty > 0) throw new Error(`items are missing: ${stdout}`);
   return result;
 }
 
-/** @param {(string | number)[]} ports @param {string} operation @param {number} clients @param {number} seconds @param {number} warmup */
-const runClients = (ports, operation, clients, seconds, warmup) =>
-  load(ports, "--operation", operation, "--connections", clients, "--seconds", seconds, "--warmup", warmup);
+/** @param {Nodes} nodes */
+const clientsOf = (nodes) => ["--connections", CLIENTS_PER_GROUP * nodes.running.size / 3];
 
-/** @param {Setup} setup @param {Measure} measure */
-async function runRing({ size, clients, program }, measure) {
-  const nodes = new Nodes(directory, ["--ring", "--log-level", "error"]);
-  try {
-    for (let i = 0; i < size; i++) await nodes.start(`n${i + 1}`, { program, options: ["--name", `n${i + 1}`, "--zone", "abc"[i % 3]] });
-    await until(`${size} nodes are balanced`, async () => {
-      const ring = await nodes.ask("n1", "RING");
-      return ring.balanced && ring.nodes.length === size && ring.voters.length >= 3 && ring.groups.length >= size / 3;
-    });
-    await nodes.ask("n1", "RING PAUSE"); // no partition may move during a run
-    await nodes.ask("n1", 'CREATE Bench {"partition_key":"K:S"}');
-    await load(anyPorts(nodes), "--load", "--operation", "put", "--pipeline", 16);
-    await Promise.all(serversOf(nodes).map(untilIdle));
-    return await measure(nodes, clients);
-  } finally {
-    await nodes.remove();
-  }
+/** @param {Nodes} nodes @param {Setup} setup */
+async function startRing(nodes, { size, program }) {
+  for (let i = 0; i < size; i++) await nodes.start(`n${i + 1}`, { program, options: ["--name", `n${i + 1}`, "--zone", "abc"[i % 3]] });
+  await until(`${size} nodes are balanced`, async () => {
+    const ring = await nodes.ask("n1", "RING");
+    return ring.balanced && ring.nodes.length === size && ring.voters.length >= 3 && ring.groups.length >= size / 3;
+  });
+  await nodes.ask("n1", "RING PAUSE"); // no partition may move during a run
+  await nodes.ask("n1", 'CREATE Bench {"partition_key":"K:S"}');
+  await nodes.ask("n1", `CREATE Indexed ${JSON.stringify(INDEXED)}`);
+  for (const put of [PLAIN_PUT, INDEXED_PUT]) await load(anyPorts(nodes), "--load", ...put, "--pipeline", 16);
+  await Promise.all(serversOf(nodes).map(untilIdle));
 }
 
-/** The sums over all nodes. NaN for a counter that an older build lacks. @param {Nodes} nodes */
-async function readCounters(nodes) {
-  const stats = await Promise.all([...nodes.running.keys()].map((name) => nodes.ask(name, "STATS")));
-  return COUNTERS.map((counter) => sum(stats.map((each) => each[counter])));
+/** The puts a second that would fill one core of the busiest node. @param {Nodes} nodes @param {(string | number)[]} ports @param {string[]} put */
+async function capacityOf(nodes, ports, put) {
+  const used = () => serversOf(nodes).map(({ pid }) => cpuSeconds(pid, CHECKPOINT_THREADS)), before = used();
+  const { sent } = await load(ports, ...put, ...clientsOf(nodes), "--seconds", SECONDS, "--warmup", 0);
+  return sent / Math.max(...used().map((seconds, i) => seconds - before[i]));
 }
 
 /** @type {Measure} */
-async function measureCpu(nodes, clients) {
-  const servers = serversOf(nodes), counters = await readCounters(nodes), before = servers.map(({ pid }) => ticks(pid));
-  // A run by time does not count the replies that come while it ends.
-  const puts = (await runClients(anyPorts(nodes), "put", clients, SECONDS, 0)).requests + clients;
-  const used = servers.map(({ pid }, i) => TICK_US * (ticks(pid) - before[i]) / puts);
-  const counts = (await readCounters(nodes)).map((count, i) => [`${COUNTERS[i]} for a put`, (count - counters[i]) / puts]);
-  return { "µs for a put, busiest node": Math.max(...used), "µs for a put, all nodes": sum(used), ...Object.fromEntries(counts) };
+async function measureCapacity(nodes) {
+  return {
+    "plain puts": await capacityOf(nodes, anyPorts(nodes), PLAIN_PUT),
+    "plain puts, from clients at the leaders": await capacityOf(nodes, await routedPorts(nodes, "leaders"), PLAIN_PUT),
+    "puts with a global index and a stream": await capacityOf(nodes, anyPorts(nodes), INDEXED_PUT),
+  };
 }
 
-/** @type {Measure} */
-async function measureUnderQuotas(nodes, clients) {
-  const any = anyPorts(nodes), routed = await routedPorts(nodes);
+/** @param {Nodes} nodes */
+function limitNodes(nodes) {
   try {
     for (const { pid } of serversOf(nodes)) limitCpu(pid, QUOTA_US, PERIOD_US);
   } catch (error) {
     throw new NoQuotas(String(error));
   }
-  /** @param {(string | number)[]} ports @param {string} operation @param {number} seconds */
-  const rate = async (ports, operation, seconds) => (await runClients(ports, operation, clients, seconds, seconds / 4)).per_second;
+}
+
+/**
+ * Puts are left out. Each needs several nodes in turn, and waits for a new period at those that have used their quota. So their rate
+ * depends on the periods, and does not repeat.
+ * @type {Measure}
+ */
+async function measureUnderQuotas(nodes) {
+  /** @param {(string | number)[]} ports */
+  const rate = async (ports) => (await load(ports, "--operation", "get", ...clientsOf(nodes), "--seconds", SECONDS, "--warmup", SECONDS / 4)).per_second;
   const rates = {
-    "eventual gets a second": await rate(any, "get", SECONDS / 2),
-    "eventual gets a second, from clients that know the groups": await rate(routed, "get", SECONDS / 2),
-    "puts a second": await rate(any, "put", SECONDS),
+    "eventual gets a second": await rate(anyPorts(nodes)),
+    "eventual gets a second, from clients that know the groups": await rate(await routedPorts(nodes, "members")),
   };
   const cores = nodes.running.size * QUOTA_US / PERIOD_US;
   return { ...rates, ...Object.fromEntries(Object.entries(rates).map(([title, each]) => [`${title}, for each core`, each / cores])) };
@@ -120,28 +127,35 @@ async function measureUnderQuotas(nodes, clients) {
 /** @type {Measure} */
 async function measureIdle(nodes) {
   const used = () => sum(serversOf(nodes).map(({ pid }) => cpuSeconds(pid))) / nodes.running.size;
-  await pause(1500 * SECONDS); // until the checkpoint of the items is over
   const before = used();
-  await pause(1000 * SECONDS);
-  return { "% of a core, average node": 100 * (used() - before) / SECONDS };
+  await pause(2000 * SECONDS);
+  return { "% of a core, average node": 100 * (used() - before) / (2 * SECONDS) };
 }
 
-/** @param {Setup} setup @param {Measure} measure */
-async function compare(setup, measure) {
-  const setups = [setup, beside ? { ...setup, program: beside } : { ...setup, size: 3, clients: 64 }];
+/** @param {number} size @param {(typeof PARTS)[string]} part */
+async function compare(size, { measure, prepare }) {
+  const setups = [{ size, program: PROGRAM }, beside ? { size, program: beside } : { size: 3, program: PROGRAM }];
+  const rings = setups.map((_, i) => new Nodes(`${directory}/${i}`, ["--ring", "--log-level", "error", "--election-timeout-ms", "2000"]));
   /** @type {Results[][]} */
   const results = [[], []];
-  await measurePairs(PAIRS, async (which) => results[which].push(await runRing(setups[which], measure)));
+  try {
+    for (const [i, nodes] of rings.entries()) await startRing(nodes, setups[i]);
+    if (!quick) await pause(5500); // after 5 s without writes, the nodes make a checkpoint
+    for (const nodes of rings) prepare?.(nodes);
+    for (const nodes of quick ? [] : rings) await measure(nodes); // the first run also pays for new memory and journal segments
+    await measurePairs(PAIRS, async (which) => results[which].push(await measure(rings[which])));
+  } finally {
+    await Promise.all(rings.map((nodes) => nodes.remove()));
+  }
   for (const title of Object.keys(results[0][0]))
-    printRow(setup.size, setup.clients, title, ...cellsOf({ results: results.map((runs) => runs.map((each) => each[title])) }, ""));
+    printRow(size, CLIENTS_PER_GROUP * size / 3, title, ...cellsOf({ results: results.map((runs) => runs.map((each) => each[title])) }, ""));
 }
 
 const chosen = positionals.filter((word) => word in PARTS);
 for (const part of chosen.length > 0 ? chosen : Object.keys(PARTS)) {
-  const { measure, rings } = PARTS[part];
   printHead("nodes", "clients", "measure", "ring", beside ?? "one group of three", "ratio");
   try {
-    for (const [size, clients] of rings.slice(0, quick ? 1 : 2)) await compare({ size, clients, program: PROGRAM }, measure);
+    for (const size of PARTS[part].sizes.slice(0, quick ? 1 : 2)) await compare(size, PARTS[part]);
   } catch (error) {
     if (!(error instanceof NoQuotas)) throw error;
     console.log(`\nskipped ${part}: ${error.message}`);

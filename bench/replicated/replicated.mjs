@@ -24,6 +24,8 @@ const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
 /** @param {Target} target @param {...(string | number)} more */
 const send = ({ protocol, ports: [port, ...others], options }, ...more) =>
   generate({ protocol, port }, KEYS, ...others.flatMap((other) => ["--port", other]), ...options, ...more);
+/** Each group gets the same number. @param {System} system */
+const connectionsOf = ({ pids }) => CONNECTIONS * pids.length / 3;
 /** The highest value of a metric at any node. @param {System} system @param {string} name */
 const highest = async ({ nodes }, name) =>
   Math.max(0, ...await Promise.all([...nodes?.running.keys() ?? []].map(async (node) => (await nodes?.ask(node, "STATS"))?.[name] ?? 0)));
@@ -37,11 +39,14 @@ async function settle(system) {
 /** @param {System} system @param {...(string | number)} options @returns {Promise<Results>} */
 async function puts(system, target = system.put, ...options) {
   const usedUs = () => [CHECKPOINT_THREADS, undefined].map((except) => 1e6 * sum(system.pids.map((pid) => cpuSeconds(pid, except))));
-  const before = usedUs(), result = await send(target, "--seconds", SECONDS, "--warmup", 0, ...options);
+  const before = usedUs(), result = await send(target, "--connections", connectionsOf(system), "--seconds", SECONDS, "--warmup", 0, ...options);
   await settle(system);
   const [serving, all] = usedUs().map((us, i) => (us - before[i]) / result.sent);
   return { "puts a second": result.per_second, "µs of CPU time": serving, [WITH_CHECKPOINTS]: all, "median ms": result.p50_us / 1000, "p99 ms": result.p99_us / 1000 };
 }
+
+/** The clients of the other systems are always there. @param {System} system */
+const putsAtLeaders = (system) => puts(system, system.leaderPut);
 
 /** A backlog that is steady has the same size early and late in a run. @param {System} system @returns {Promise<Results>} */
 async function putsWithBacklog(system) {
@@ -70,6 +75,7 @@ const ROWS = {
   "six-mix": { size: 6, table: {}, startLink: startCountingLink, measure: mix },
   three: {},
   six: { size: 6 },
+  "six-leaders": { size: 6, measure: putsAtLeaders },
   "six-no-wait": { size: 6, flags: ["--index-wait-ms", "0"], measure: putsWithBacklog },
   lone: { measure: (system) => puts(system, system.put, "--connections", 1) },
   pipelined: { measure: (system) => puts(system, system.linePut, "--pipeline", 16) },
@@ -78,6 +84,7 @@ const ROWS = {
   "six-paced": { size: 6, startLink: startSlowLink, measure: (system) => puts(system, system.put, "--rate", 1000) },
   "three-valkey": { other: startValkey },
   "six-valkey": { size: 6, other: startValkey },
+  "six-leaders-valkey": { size: 6, other: startValkey, measure: putsAtLeaders },
   "three-floor": { other: startQuorum },
   "six-floor": { size: 6, other: startQuorum },
 };

@@ -8,7 +8,7 @@ import { client, freePort, Nodes, PROGRAM, until } from "../support/nodes.mjs";
 import { launch } from "../support/server.mjs";
 
 /** @typedef {{ protocol: string, ports: number[], options: (string | number)[] }} Target of the load generator */
-/** @typedef {{ pids: number[], put: Target, linePut?: Target, nodes?: Nodes, leaderLinks?: Link[], stop: () => Promise<unknown> }} System */
+/** @typedef {{ pids: number[], put: Target, linePut?: Target, leaderPut?: Target, nodes?: Nodes, leaderLinks?: Link[], stop: () => Promise<unknown> }} System */
 /** @typedef {{ port: number, forwarded?: number, stop: () => unknown }} Link by which the other nodes reach a node */
 /** @typedef {{ pid: number, port: number, stop: () => Promise<unknown> }} Member */
 
@@ -82,8 +82,11 @@ export async function startRing(directory, program, { size, table, flags = [], s
   });
   await nodes.ask("n1", "RING PAUSE");
   await nodes.ask("n1", `CREATE Bench ${JSON.stringify({ partition_key: "K:S", ...table })}`);
-  /** @type {string[]} */
-  const leaders = (await nodes.ask("n1", "RING")).groups.map((/** @type {{ leader: string }} */ { leader }) => leader);
+  /** @type {{ partitions: number, groups: { leader: string, partitions: number[] }[] }} */
+  const ring = await nodes.ask("n1", "RING LEADERS");
+  const leaders = ring.groups.map(({ leader }) => leader);
+  const [, firstPort, ...routes] = ring.groups.flatMap(({ leader, partitions }) => ["--port", nodes.get(leader).http,
+    "--holds", Array.from({ length: ring.partitions }, (_, partition) => Number(partitions.includes(partition))).join("")]);
   // A lone client gets the first port, which must be a follower's in every run.
   const servers = [...[...nodes.running.keys()].filter((name) => !leaders.includes(name)), ...leaders].map((name) => nodes.get(name));
   return {
@@ -92,6 +95,7 @@ export async function startRing(directory, program, { size, table, flags = [], s
     pids: servers.map(({ pid }) => pid),
     put: { protocol: "http", ports: servers.map(({ http }) => http), options: ["--pattern", HTTP_PUT] },
     linePut: { protocol: "line", ports: servers.map(({ line }) => line), options: ["--pattern", LINE_PUT, "--order-key"] },
+    leaderPut: { protocol: "http", ports: [Number(firstPort)], options: [...routes, "--pattern", HTTP_PUT] },
     stop: () => Promise.all([nodes.remove(), ...links.map((link) => link.stop())]),
   };
 }
