@@ -307,6 +307,16 @@ static uint32_t find_cold_digests(struct lookahead *ahead)
     return ahead->range_count;
 }
 
+/* A slow link asks for small pages, and each must not look through the rows of a full one. */
+static uint32_t rows_ahead(const struct pl_region_request *request)
+{
+    enum { SMALL_ROW_BYTES = 64 };
+    uint32_t rows = request->rows_max != 0 ? request->rows_max : PL_REGION_PAGE_ROWS_MAX;
+    uint32_t fitting = request->bytes_max / SMALL_ROW_BYTES + 1;
+
+    return request->bytes_max != 0 && fitting < rows ? fitting : rows;
+}
+
 /* Each check is a system call, so only a sample of the rows is checked until one is cold. */
 uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_tables *tables,
                              uint32_t partition_count, struct pl_operation *op,
@@ -331,8 +341,7 @@ uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_table
                             ORDER_AT, LIST_LEAVES });
     if (ahead.range_count > 0)
         return ahead.range_count;
-    warm_rows = look_at_rows(&ahead, SAMPLE_ROWS,
-                             request->rows_max != 0 ? request->rows_max : PL_REGION_PAGE_ROWS_MAX, 1);
+    warm_rows = look_at_rows(&ahead, SAMPLE_ROWS, rows_ahead(request), 1);
     if (ahead.range_count == 0)
         return 0;
     if (warm_rows > SAMPLE_ROWS) {

@@ -13,7 +13,8 @@
 enum {
     POLL_BYTES_MIN = 8 << 10,
     FETCH_BYTES_MIN = 16 << 10,
-    FETCHES_MIN = 4, /* that share the window, so that the link is busy while one is renewed */
+    FETCHES_MIN = 4,  /* that share the window, so that the link is busy while one is renewed */
+    FETCHES_MAX = 12, /* each costs a read there and a commit here */
     SLACK_BYTES = 12 << 10,
     BACKOFF_STEPS = 5,
     PULL_TIMEOUT = 600, /* in tenths of `hello_ms`, as the next two */
@@ -335,9 +336,10 @@ static uint64_t bytes_to_ask(const struct channel *channel)
 {
     const struct pl_region_link *link = link_of(channel->source);
     uint64_t window_bytes = pl_region_window_bytes(&link->window);
-    uint64_t bytes = channel->is_behind
-                         ? MAX(window_bytes / MAX(link->channels_behind, FETCHES_MIN), FETCH_BYTES_MIN)
-                         : MAX(window_bytes / channel->source->count, POLL_BYTES_MIN);
+    uint64_t bytes =
+        channel->is_behind
+            ? MAX(window_bytes / MIN(MAX(link->channels_behind, FETCHES_MIN), FETCHES_MAX), FETCH_BYTES_MIN)
+            : MAX(window_bytes / channel->source->count, POLL_BYTES_MIN);
 
     return MIN(MAX(bytes, channel->is_behind ? channel->withheld_bytes : 0), PL_REGION_PULL_BYTES_MAX);
 }
