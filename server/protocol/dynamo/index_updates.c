@@ -225,6 +225,10 @@ static int check_creation(struct pl_dynamo_request *request, const struct pl_tab
 
     if (pl_table_index(table, name) != NULL)
         return pl_dynamo_invalid(request, "Attempting to create an index which already exists");
+    if (pl_table_any_index(table, name) != NULL)
+        return pl_dynamo_invalid(
+            request, "The table has a text index %.*s, which DescribeTable omits: choose another name",
+            NAME(name));
     for (const struct pl_dynamo_node *at = keys != NULL ? keys->first : NULL; rc == 0 && at != NULL;
          at = at->next)
         rc = check_attribute(request, table, at);

@@ -23,7 +23,7 @@ describe("a table with a text index", () => {
   });
 
   it("keeps it through UpdateTable, and indexes what PutItem writes", async () => {
-    assert.equal((await addIndex("ByText")).status, 400);
+    assert.match((await addIndex("ByText")).json.message, /has a text index ByText.*choose another name/);
     assert.notEqual((await db.post("UpdateTable", { TableName: "Notes", GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: "ByText" } }] })).status, 200);
     assert.equal((await addIndex("ByGroup")).status, 200);
     assert.equal((await db.post("PutItem", { TableName: "Notes", Item: { p: { S: "a" }, t: { SS: ["tea"] }, n: { S: "no number" } } })).status, 200);
