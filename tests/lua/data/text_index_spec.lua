@@ -55,6 +55,16 @@ describe("a text index #direct", function()
     assert.matches("at most 5 text indexes", refusal(six))
   end)
 
+  it("is not loaded if it names an attribute that is one slip from a declared one", function()
+    local db = scratch.open { memory = true }
+    local function define(text)
+      return db:define { table = "Books", partition_key = "Id:N", attributes = { Title = "S" },
+        indexes = { Any = { text = text } } }
+    end
+    assert.matches("indexes.Any.text names Titel, but the table has Title", select(2, define { "Titel" }), 1, true)
+    assert(define { "Title", "Titles" })
+  end)
+
   it("returns snippets, and a cursor that does not depend on the order of the condition", function()
     local db = open_tickets()
     local hits, cursor = db:search("Tickets/ByText", "printers", { limit = 4, project = { "Id" }, snippets = { "Body" },

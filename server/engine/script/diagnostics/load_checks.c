@@ -256,8 +256,30 @@ static void check_projected_names(struct checks *c, const struct pl_index *index
             report_field(c, path.text, " names %.*s" MISSPELT, NAME(*name), NAME(meant));
 }
 
+static bool searches(const struct pl_text_fields *fields, struct pl_bytes name)
+{
+    for (uint32_t i = 0; i < fields->count; i++)
+        if (pl_bytes_equal(fields->list[i].name, name))
+            return true;
+    return false;
+}
+
+static void check_searched_names(struct checks *c, const struct pl_index *index)
+{
+    const struct pl_text_fields *fields = &index->text->fields;
+    struct pl_reason path;
+    struct pl_bytes meant;
+
+    pl_reason_set(&path, 0, "indexes.%.*s.text", (int)index->name.len, index->name.data);
+    for (const struct pl_text_field *field = fields->list; field < fields->list + fields->count; field++)
+        if (is_misspelt(c->table, field->name, &meant) && !searches(fields, meant))
+            report_field(c, path.text, " names %.*s" MISSPELT, NAME(field->name), NAME(meant));
+}
+
 static void check_indexes(struct checks *c)
 {
+    for (uint32_t i = 0; i < c->table->text_index_count; i++)
+        check_searched_names(c, &c->table->text_indexes[i]);
     for (uint32_t i = 0; i < c->table->index_count; i++)
         if (c->table->indexes[i].projection == PL_PROJECT_FUNCTION)
             check_project_function(c, &c->table->indexes[i]);
