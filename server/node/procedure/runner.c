@@ -503,6 +503,25 @@ static int wait_for_earlier_commits(struct pl_runner *runner, struct pl_operatio
     return commit_nothing(runner, claim);
 }
 
+/*
+ * A slow search of a text has most likely waited for a load, which is no fault of the function. So it does not count against the
+ * time limit. The sum is bounded, so that an endless loop of searches still ends.
+ */
+static int run_text_search(struct pl_runner *runner, struct pl_operation *search)
+{
+    enum { SLOW_MS = 50, EXCUSED_MS = 10000 };
+    struct pl_executor *executor = runner->executor;
+    uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock), excused_ns = executor->excused_ns;
+    int rc = pl_migrate_and_run(executor, search);
+    uint64_t took_ns = pl_clock_monotonic_ns(&executor->clock) - began_ns;
+
+    if (took_ns >= SLOW_MS * PL_MS_NS && runner->slow_search_ns < EXCUSED_MS * PL_MS_NS) {
+        runner->slow_search_ns += took_ns;
+        executor->excused_ns = excused_ns + took_ns;
+    }
+    return rc;
+}
+
 static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
 {
     uint32_t write_count = count_visible_writes(runner, walk);
@@ -518,7 +537,8 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
         runner->options.wait->must_poll = true;
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
-    rc = pl_migrate_and_run(runner->executor, walk);
+    rc =
+        walk->asked.text != NULL ? run_text_search(runner, walk) : pl_migrate_and_run(runner->executor, walk);
     if (rc == 0 && write_count > 0)
         rc = exceed_limit(
             runner, walk,
@@ -698,6 +718,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->has_unvalidated = runner->awaits_upgrade = false;
     runner->failure = 0;
     runner->features = 0;
+    runner->slow_search_ns = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     executor->migration_wait_ns = executor->excused_ns = executor->suspended_ns = 0;
     runner->unvalidated.text[0] = '\0';

@@ -158,6 +158,20 @@ describe("a text index #direct", function()
     end
   end)
 
+  it("does not count the wait for its load against the time limit of a procedure", function()
+    local bench, client = serve("--trigger-time-ms", "500")
+    finally(function() bench:close() end)
+    client:ask 'CREATE Notes {"partition_key":"Id:N"}'
+    for id = 1, 16 do client:ask('PUT Notes {"Id":%d,"Body":"w%d %s"}', id, id, ("été "):rep(60000)) end
+    for i = 1, 5 do client:ask('ALTER Notes {"indexes":{"By%d":{"text":["Body"]}}}', i) end
+    for _ in polling() do
+      local reply = client:ask [[EVAL "local n = #db:search('Notes/By5', 'w7 ') for _ = 1, 1e5 do end return n"]]
+      if reply == "OK 1" then break end
+      assert.matches("is still being loaded", reply)
+    end
+    assert.matches("ran longer than 500 ms", client:ask [[EVAL "while true do db:search('Notes/By5', 'x') end"]])
+  end)
+
   it("can be searched through a cache, and only with the right to read its table", function()
     local folder = scratch.directory()
     local file = assert(io.open(folder .. "/keys", "w"))
