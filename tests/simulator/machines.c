@@ -1019,14 +1019,29 @@ uint64_t replica_deposed_term(const struct replica *replica)
     return term < replica->machine->all->newest_terms[replica->group % MACHINES_GROUPS] ? term : 0;
 }
 
-/* Such an answer is wrong only now and then, but it has no grounds. */
-void replica_check_answer(const struct replica *replica, uint64_t deposed_term, const char *what)
+struct replica_grounds replica_grounds_of(const struct replica *replica)
 {
-    struct machine *machine = replica->machine;
+    const struct pl_shard *shard = replica->shard;
 
-    if (deposed_term != 0 && deposed_term == pl_shard_lead_term(replica->shard))
-        MACHINES_FAIL(machine->all, "at %llu ms node %u, a deposed leader of g%u, answers %s",
-                      (unsigned long long)machine->all->now_ms, machine->number, replica->group, what);
+    if (!pl_shard_leads(shard))
+        return (struct replica_grounds){ 0 };
+    return (struct replica_grounds){ pl_shard_lead_term(shard), replica_deposed_term(replica) != 0,
+                                     pl_group_confirmed(shard->group), pl_shard_applied(shard)->entry };
+}
+
+/* Such an answer is wrong only now and then, so its grounds are asked for. */
+void replica_check_answer(const struct replica *replica, struct replica_grounds asked, const char *what)
+{
+    struct replica_grounds now = replica_grounds_of(replica);
+    struct machine *machine = replica->machine;
+    bool is_unconfirmed = now.confirmed == asked.confirmed && now.confirmed != UINT64_MAX &&
+                          now.applied_entry == asked.applied_entry;
+
+    if (asked.term != 0 && asked.term == pl_shard_lead_term(replica->shard) &&
+        (asked.is_deposed || is_unconfirmed))
+        MACHINES_FAIL(machine->all, "at %llu ms node %u, %s leader of g%u, answers %s",
+                      (unsigned long long)machine->all->now_ms, machine->number,
+                      asked.is_deposed ? "a deposed" : "an unconfirmed", replica->group, what);
 }
 
 void machine_find_entry(const struct machine *machine, const struct pl_operation *op,

@@ -204,8 +204,16 @@ bool replica_is_in_touch(const struct replica *replica);
 /** The term in which it believes to lead, although another replica has led since. Otherwise 0. */
 uint64_t replica_deposed_term(const struct replica *replica);
 
-/** Fail if `what` was asked in a term that was over, as replica_deposed_term() has said then, and is now answered in that term. */
-void replica_check_answer(const struct replica *replica, uint64_t deposed_term, const char *what);
+/** How a replica stood when it was asked something. Zeroes: it did not lead. */
+struct replica_grounds {
+    uint64_t term;
+    bool is_deposed;
+    uint64_t confirmed, applied_entry;
+};
+struct replica_grounds replica_grounds_of(const struct replica *replica);
+
+/** It now answers `what`. Fail if it was deposed when it was `asked`, or if no majority has answered it since. */
+void replica_check_answer(const struct replica *replica, struct replica_grounds asked, const char *what);
 
 /** It leads, and waits for a slow sync or stalls. So its followers may have stored more than it has applied. */
 bool replica_leads_slowly(const struct replica *replica);

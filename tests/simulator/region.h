@@ -106,7 +106,7 @@ struct region_trip {
     struct replica *replica; /* that has it now */
     enum { REGION_TO_SEND, REGION_RUNNING, REGION_TO_RETURN, REGION_LOST } state;
     uint64_t due_ms, begun_ms;
-    uint64_t deposed_term;           /* of that replica, when it came */
+    struct replica_grounds grounds;  /* of that replica, when it came */
     uint64_t held_ms, hold_until_ms; /* of a pull that has found nothing */
 
     /** Make `op` for each attempt, and return the partition that it is for. */

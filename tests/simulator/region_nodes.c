@@ -3,7 +3,6 @@
 
 #include "engine/region/notes.h"
 #include "engine/shard/confirmation.h"
-#include "engine/shard/leadership.h"
 
 #include <sys/param.h>
 
@@ -230,7 +229,7 @@ static bool run_trip(struct region_trip *trip)
 {
     struct pl_router *router = port_of(trip->replica)->router;
 
-    trip->deposed_term = replica_deposed_term(trip->replica);
+    trip->grounds = replica_grounds_of(trip->replica);
     pl_router_release_snapshot(router);
     return pl_router_run(router, &trip->op);
 }
@@ -271,10 +270,11 @@ static void arrive(struct pl_operation *op)
     bool is_refused = op->reply.rc == PL_ENOTLEADER || op->reply.rc == PL_EMOVED;
     bool repeats = is_refused ? world->now_ms < trip->begun_ms + GIVE_UP_MS : must_hold(trip);
 
-    if (op->name == PL_OP_REGION_READ && op->reply.rc == 0 &&
-        (!pl_shard_leads(trip->replica->shard) ||
-         trip->deposed_term == pl_shard_lead_term(trip->replica->shard)))
-        REGION_FAIL(world, "a node of %s answers, although it does not lead", trip->region->name.data);
+    if (op->name == PL_OP_REGION_READ && op->reply.rc == 0) {
+        if (trip->grounds.term == 0)
+            REGION_FAIL(world, "a node of %s answers, although it does not lead", trip->region->name.data);
+        replica_check_answer(trip->replica, trip->grounds, "a pull");
+    }
     trip->state = repeats ? REGION_TO_SEND : REGION_TO_RETURN;
     trip->due_ms = world->now_ms + (repeats ? POLL_MS : region_chance(world, 3));
 }

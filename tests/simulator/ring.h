@@ -394,7 +394,7 @@ struct ring_barrier {
         struct replica *replica; /* that keeps `barrier` */
         struct pl_shard_barrier barrier;
         uint64_t due_ms, catalog_version;
-        uint64_t deposed_term; /* of its replica, at the snapshot */
+        struct replica_grounds grounds; /* of its replica, at the snapshot */
     } parts[RING_PARTS_MAX];
     uint32_t count; /* 0: none is under way */
     enum { RING_BLOCK, RING_CATCH_UP, RING_TAKE, RING_UNBLOCK } round;

@@ -79,7 +79,7 @@ static void take_snapshot(struct ring *ring, struct ring_part *part)
     struct pl_buf claim = { 0 };
 
     ring->barrier.is_mixed |= role.applied_entry < ring->groups[part->group].data_entry;
-    part->deposed_term = replica_deposed_term(part->replica);
+    part->grounds = replica_grounds_of(part->replica);
     ring->barrier.is_lagging |= part->barrier.is_lagging;
     if (pl_shard_write_claim(part->replica->shard, &claim) == 0)
         take_claim(part, pl_buf_view(&claim));
@@ -100,7 +100,7 @@ static void ready(struct pl_shard *shard, struct pl_shard_barrier *barrier, int 
     if (barrier_of(part->replica)->round != RING_UNBLOCK)
         return;
     if (rc == 0)
-        replica_check_answer(part->replica, part->deposed_term, "that a barrier has held");
+        replica_check_answer(part->replica, part->grounds, "that a barrier has held");
     part->replica = NULL;
 }
 

@@ -177,7 +177,7 @@ static void check_rpc(struct replica *replica, struct pl_bytes rpc)
             name_answer(kind, pl_fields_take_sized(&in), replica->machine->all->partition_count);
 
         if (what != NULL)
-            replica_check_answer(replica, mute_term, what);
+            replica_check_answer(replica, (struct replica_grounds){ mute_term, .is_deposed = true }, what);
     }
 }
 

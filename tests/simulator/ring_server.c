@@ -13,8 +13,8 @@ struct ring_served {
     struct ring_envelope envelope;
     struct pl_buf rows;
     struct ring_call_memory teller; /* `call.request` 0: it is another client's */
-    uint64_t due_ms;       /* it is back from the shard, and its router turns to it then; 0: it is not */
-    uint64_t deposed_term; /* of the replica, when it came */
+    uint64_t due_ms; /* it is back from the shard, and its router turns to it then; 0: it is not */
+    struct replica_grounds grounds; /* of the replica, when it came */
     struct ring_served *next;
 };
 
@@ -247,7 +247,7 @@ static void check_grounds(const struct ring_served *served)
     int rc = op->reply.rc;
     const char *what = NULL;
 
-    if (served->deposed_term == 0)
+    if (served->grounds.term == 0)
         return;
     if (rc == PL_ENOTABLE)
         what = "that a table does not exist";
@@ -258,7 +258,7 @@ static void check_grounds(const struct ring_served *served)
     else if (rc == 0 && pl_rpc_client_needs_leader(op))
         what = op->asked.consistent ? "a consistent read" : "a read that needs the leader";
     if (what != NULL)
-        replica_check_answer(replica_of(served->port), served->deposed_term, what);
+        replica_check_answer(replica_of(served->port), served->grounds, what);
 }
 
 static void answer(struct pl_operation *op)
@@ -339,8 +339,9 @@ static void run(struct ring_served *served, bool is_allowed)
         answer(&served->op);
         return;
     }
-    served->deposed_term = replica_of(port) == NULL ? 0 : replica_deposed_term(replica_of(port));
-    ring->events[RING_ASKED_DEPOSED] += served->deposed_term != 0;
+    if (replica_of(port) != NULL)
+        served->grounds = replica_grounds_of(replica_of(port));
+    ring->events[RING_ASKED_DEPOSED] += served->grounds.is_deposed;
     if (ring->machines.now_ms >= port->release_ms) {
         pl_router_release_snapshot(port->router);
         port->release_ms = ring->machines.now_ms + ring_chance(ring, ring->long_turn_ms);

@@ -35,9 +35,9 @@ static const char *const definition =
 struct client {
     struct pl_operation op;
     enum { IDLE, SETTING, COUNTING, REFUSED, ABSENT, READING_REGISTER, READING_COUNTER } doing;
-    struct machine *machine;    /* where `op` is */
-    uint64_t deposed_term;      /* there, when `op` came */
-    struct machine_entry entry; /* of `op`, once it is known to have one */
+    struct machine *machine;        /* where `op` is */
+    struct replica_grounds grounds; /* there, when `op` came */
+    struct machine_entry entry;     /* of `op`, once it is known to have one */
     uint64_t next_ms;
     uint16_t home;  /* the node that it asks; now and then it moves */
     uint64_t value; /* of the register */
@@ -128,7 +128,7 @@ static void submit(struct client *client, struct machine *machine, int doing)
     }
     client->doing = doing;
     client->machine = machine;
-    client->deposed_term = replica_deposed_term(&machine->meta);
+    client->grounds = replica_grounds_of(&machine->meta);
     client->entry = (struct machine_entry){ 0 };
     pl_shard_submit(machine->meta.shard, &client->op);
 }
@@ -250,7 +250,7 @@ static void begin_read(struct client *client, struct machine *machine, struct cl
     client->subject = subject;
     client->doing = doing;
     client->machine = machine;
-    client->deposed_term = replica_deposed_term(&machine->meta);
+    client->grounds = replica_grounds_of(&machine->meta);
     client->next_ms = UINT64_MAX;
     client->confirmation.done = read_confirmed;
     pl_shard_confirm(machine->meta.shard, &client->confirmation);
@@ -278,7 +278,7 @@ static void end_read(struct client *client)
     client->machine = NULL;
     if (!pl_lead_lasts(pl_shard_lead(machine->meta.shard), client->term))
         return;
-    replica_check_answer(&machine->meta, client->deposed_term, "a consistent read");
+    replica_check_answer(&machine->meta, client->grounds, "a consistent read");
     simulation_of(machine)->outcome->reads++;
     check_read(client, machine, counter);
     note_shown(client->subject, counter, client->read);
@@ -321,7 +321,7 @@ static void check_grounds(struct simulation *simulation, const struct client *cl
     const struct machine *machine = client->machine;
 
     if (answered)
-        replica_check_answer(&machine->meta, client->deposed_term, "a write");
+        replica_check_answer(&machine->meta, client->grounds, "a write");
     if (client->op.reply.rc == PL_ENOTLEADER && !machine_knows_fate(machine, client->entry))
         FAIL(simulation, "node %u calls a write undone whose entry %llu may still be committed",
              machine->number, (unsigned long long)client->entry.index);
