@@ -132,6 +132,10 @@ function perilune.unbase64(text) end
 ---@param text string
 ---@return string
 function perilune.lower(text) end
+---Unicode's full case folding, for comparisons that ignore case. Raises an error for invalid UTF-8.
+---@param text string
+---@return string
+function perilune.fold(text) end
 ---The runs of letters and digits in perilune.lower(text).
 ---@param text string
 ---@return string[]

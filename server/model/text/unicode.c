@@ -103,6 +103,24 @@ struct pl_bytes pl_unicode_lower_slice(struct pl_text_slice *slice, int32_t *poi
     return pl_unicode_compose(points, (size_t)count);
 }
 
+/* The marks are put in order first, because folding turns one of them, the iota subscript, into a letter. */
+struct pl_bytes pl_unicode_caseless_slice(struct pl_text_slice *slice, int32_t *points)
+{
+    int32_t decomposed[PL_SLICE_POINTS_MAX];
+    utf8proc_ssize_t count =
+        utf8proc_decompose((const uint8_t *)slice->text.data, (utf8proc_ssize_t)slice->text.len, decomposed,
+                           PL_SLICE_POINTS_MAX, COMPOSED);
+    utf8proc_ssize_t used = 0;
+
+    PL_ASSERT(count > 0 && count <= PL_SLICE_POINTS_MAX);
+    for (utf8proc_ssize_t i = 0; i < count; i++) {
+        used += utf8proc_decompose_char(decomposed[i], points + used, PL_SLICE_POINTS_MAX - used,
+                                        COMPOSED | UTF8PROC_CASEFOLD, NULL);
+        PL_ASSERT(used > 0 && used <= PL_SLICE_POINTS_MAX);
+    }
+    return pl_unicode_compose(points, (size_t)used);
+}
+
 /* ---- terms ------------------------------------------------------------------------------------------ */
 
 enum { LATIN = 0, GREEK = 0x370, HANGUL = 0x1100, KATAKANA = 0x30A0 };

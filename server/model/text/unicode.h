@@ -5,8 +5,8 @@
 #include "base/bytes.h"
 
 /**
- * The rules by which texts are folded and divided into words, for text indexes and for `perilune.lower`, `perilune.words` and
- * `perilune.terms`. Programs store the results of those functions, so the rules must not change.
+ * The rules by which texts are folded and divided into words, for text indexes and for `perilune.lower`, `perilune.fold`,
+ * `perilune.words` and `perilune.terms`. Programs store the results of those functions, so the rules must not change.
  */
 
 /** The character at byte `at` of valid UTF-8, or 0 at its end. Returns its length in bytes. */
@@ -70,8 +70,9 @@ struct pl_text_slice {
 /** Take the next slice from `rest`, which is valid UTF-8 and not empty. */
 void pl_unicode_cut_slice(struct pl_bytes *rest, struct pl_text_slice *slice);
 
-/** `points` has PL_SLICE_POINTS_MAX + 1 elements, and the result is a view of it. Folding also removes accents. */
+/** `points` has PL_SLICE_POINTS_MAX + 1 elements, and the result is a view of it. Only the last function removes accents. */
 struct pl_bytes pl_unicode_lower_slice(struct pl_text_slice *slice, int32_t *points);
+struct pl_bytes pl_unicode_caseless_slice(struct pl_text_slice *slice, int32_t *points);
 struct pl_bytes pl_unicode_fold_slice(struct pl_text_slice *slice, int32_t *points);
 
 #endif

@@ -45,6 +45,12 @@ int pl_unicode_lower(lua_State *L)
     return 1;
 }
 
+int pl_unicode_fold(lua_State *L)
+{
+    push_converted(L, pl_unicode_caseless_slice);
+    return 1;
+}
+
 /* ---- words ------------------------------------------------------------------------------------------ */
 
 static bool take_word(lua_State *L, struct pl_bytes *text, bool (*continues)(int32_t first, int32_t c),

@@ -237,6 +237,7 @@ static const luaL_Reg members[] = {
     { "writer", writer },
     { "refuse", pl_refusal_raise },
     { "lower", pl_unicode_lower },
+    { "fold", pl_unicode_fold },
     { "words", pl_unicode_words },
     { "terms", pl_unicode_terms },
     { NULL, NULL },
