@@ -351,6 +351,12 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes table, stru
     pl_buf_append_bytes(out, pl_str("{\"writes\":0}"));
 }
 
+pl_feature_set pl_node_features(const struct pl_node *node)
+{
+    (void)node;
+    return PL_FEATURE_NEWEST;
+}
+
 void pl_node_count_order_wait(struct pl_node *node)
 {
     (void)node;
