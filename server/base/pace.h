@@ -19,8 +19,7 @@
  * that is already answered must not be reported here.
  */
 struct pl_pace {
-    uint32_t
-        usual_bytes; /* of a page on a fast link. One with a long latency gets up to 16 times as much */
+    uint32_t usual_bytes; /* of a page on a fast link. One with a long latency gets up to 16 times as much */
     uint64_t bytes_per_second; /* at most, for pl_pace_spend() */
 
     /* Private. Zeroes are a transfer that has not begun. */
