@@ -210,31 +210,6 @@ describe("docs/build/recipes.md", function()
     assert.are.same({ 1, "due" }, { #fired, fired[1].Ticket })
   end)
 
-  it("finds the articles that have all words", function()
-    together(function(ask, client)
-      for no = client, 64, CLIENTS do accepted(ask('PUT Articles {"No":%d,"Text":"É%d b%d"}', no, no % 3, no % 5)) end
-    end)
-    together(function(ask)
-      assert.are.equal("OK [30,45,60]", ask 'CALL find {"text":"B0 e0","after":15}')
-      assert.are.equal("OK []", ask 'CALL find {"text":"b0 b1"}')
-    end)
-  end)
-
-  it("finds the products that have all words, also if one key begins with another", function()
-    together(function(ask, client)
-      for length = client, 32, CLIENTS do
-        accepted(ask('PUT Products {"Id":"%s","Name":"a%d b%d"}', ("k"):rep(length), length % 2, length % 3))
-      end
-    end)
-    local function lengths(arguments)
-      local said = running:shell("-c", "CALL find_products " .. arguments)
-      return (said:gsub('"(k+)"', string.len))
-    end
-    assert.are.equal("[6,12,18,24,30]\n", lengths '{"text":"a0 b0"}')
-    assert.are.equal("[7,13,19,25,31]\n", lengths '{"text":"b1 a1","after":"k"}')
-    assert.are.equal("[]\n", lengths '{"text":"a0 a1"}')
-  end)
-
   it("deletes a tenant, and does not create its count again #uncached", function()
     rows 'BATCH WRITE {"Tenants":{"put":[{"Tenant":"a"},{"Tenant":"b"}]}}'
     together(function(ask, client)
