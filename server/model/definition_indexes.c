@@ -253,10 +253,16 @@ static int take_unique(const struct pl_definition_reader *l, const struct pl_def
     const cJSON *json = pl_json_get(object, "unique");
     int rc = pl_definition_take_bool(l, &at, json, &index->is_unique);
 
-    if (rc == 0 && index->is_unique && index->global)
-        return pl_definition_wrong(l, &at,
-                                   "only a local index can be unique, which is one without partition_key");
-    return rc;
+    if (rc != 0 || !index->is_unique || !index->global)
+        return rc;
+    index->is_unique = false;
+    index->has_claims = true;
+    if (index->projection == PL_PROJECT_FUNCTION && pl_json_get(object, "version") == NULL)
+        return pl_definition_wrong(
+            l, &at,
+            "a unique global index with a function needs a `version`, such as 1: raise it "
+            "whenever the function's results change");
+    return 0;
 }
 
 /* A local index shares the table's partition key and throughput, and sorts its partition anew. */

@@ -82,7 +82,8 @@ struct pl_index {
     struct pl_bytes name;
     uint32_t id; /* of the keyspace; never reused */
     bool global;
-    bool is_unique; /* only a local one: see engine/execute/unique.h */
+    bool is_unique;  /* a local one with `unique`: see engine/execute/unique.h */
+    bool has_claims; /* a global one with `unique`: see engine/execute/claims.h */
     bool
         has_duplicates; /* they have stopped its backfill or rebuild, until the table is altered or reloaded */
     const struct pl_vector_index
@@ -285,6 +286,15 @@ static inline bool pl_table_is_defined_by_module(const struct pl_table *table)
     return table->module.len > 0 && !table->is_attached;
 }
 
+static inline bool pl_table_has_claims(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].has_claims)
+            return true;
+    return false;
+}
+
+/** Only local indexes count. */
 static inline bool pl_table_has_unique_index(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
@@ -343,7 +353,7 @@ enum {
  *
  * Without `functions` a migration has no "run", and its name counts as finished.
  *
- * A local index takes "unique": true, one with a function "from": ["a","b"], and a trigger with "deliver" "ordered": false.
+ * A local or global index takes "unique": true, one with a function "from": ["a","b"], and a trigger with "deliver" "ordered": false.
  *
  * An index without partition_key is local. Several key attributes are a list: "partition_key":
  * ["Country:S","City:S"] (global indexes only, up to 4 + 4).

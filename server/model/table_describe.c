@@ -118,7 +118,7 @@ static void add_indexes(cJSON *to, const struct pl_table *table)
         if (!pl_index_is_local(index))
             add_key_attributes(json, "partition_key", index->keys.partition, index->keys.partition_count);
         add_key_attributes(json, "sort_key", index->keys.sort, index->keys.sort_count);
-        pl_json_add_if_true(json, "unique", index->is_unique);
+        pl_json_add_if_true(json, "unique", index->is_unique || index->has_claims);
         add_projection(json, index);
         if (index->input_count > 0)
             add_names(pl_json_add_array(json, "from"), index->inputs, index->input_count);

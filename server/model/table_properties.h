@@ -26,7 +26,8 @@ enum pl_table_property {
     PL_TABLE_HAS_GLOBAL_INDEX = 1 << 12,
     PL_TABLE_HAS_VECTOR_INDEX = 1 << 13,
     PL_TABLE_HAS_COMPUTED_INDEX = 1 << 14,
-    PL_TABLE_HAS_UNIQUE_INDEX = 1 << 15,
+    PL_TABLE_HAS_UNIQUE_INDEX = 1 << 15, /* a local one */
+    PL_TABLE_HAS_CLAIMS = 1 << 16,       /* of a unique global index */
 
     PL_TABLE_PROPERTIES_CACHED = 1 << 30, /* no property: it keeps the cache of a plain table from being 0 */
 };

@@ -70,7 +70,7 @@ enum {
     LAMBDA = 128
 };
 enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
-enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX };
+enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX, UNIQUE_GLOBAL_INDEX };
 #define UNORDERED (UINT32_C(1) << 31)
 #define OMITTED   (UINT32_C(1) << 30) /* it needs PL_FEATURE_RELEASE_7 */
 
@@ -94,7 +94,7 @@ pl_feature_set pl_table_features(const struct pl_table *table)
     return (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
            (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0) |
-           (table->text_index_count > 0 ? PL_FEATURE_RELEASE_7 : 0);
+           (table->text_index_count > 0 || pl_table_has_claims(table) ? PL_FEATURE_RELEASE_7 : 0);
 }
 
 static bool has_hashes(const struct pl_table *table)
@@ -196,6 +196,7 @@ static void put_index(struct pl_buf *out, const struct pl_index *index)
     put_u32(out, index->id);
     pl_buf_append_byte(out, index->vector != NULL ? VECTOR_INDEX
                             : index->text != NULL ? TEXT_INDEX
+                            : index->has_claims   ? UNIQUE_GLOBAL_INDEX
                             : index->global       ? GLOBAL_INDEX
                             : index->is_unique    ? UNIQUE_INDEX
                                                   : LOCAL_INDEX);
@@ -211,7 +212,7 @@ static void put_index(struct pl_buf *out, const struct pl_index *index)
         put_vector(out, index->vector);
     if (index->text != NULL)
         put_text_index(out, index->text);
-    if (index->is_unique)
+    if (index->is_unique || index->has_claims)
         pl_buf_append_byte(out, index->has_duplicates);
 }
 
@@ -585,9 +586,10 @@ static void take_index(struct decoder *d, struct pl_index *index)
 
     index->name = take_name(d);
     index->id = take_u32(d);
-    kind = take_u8(d, TEXT_INDEX);
+    kind = take_u8(d, UNIQUE_GLOBAL_INDEX);
     index->is_unique = kind == UNIQUE_INDEX;
-    index->global = kind == GLOBAL_INDEX;
+    index->has_claims = kind == UNIQUE_GLOBAL_INDEX;
+    index->global = kind == GLOBAL_INDEX || index->has_claims;
     index->state = take_u8(d, PL_INDEX_BACKFILLING);
     take_keys(d, kind == VECTOR_INDEX || kind == TEXT_INDEX, &index->keys);
     index->projection = take_u8(d, kind == VECTOR_INDEX ? PL_PROJECT_NAMES : PL_PROJECT_FUNCTION);
@@ -600,7 +602,7 @@ static void take_index(struct decoder *d, struct pl_index *index)
         index->vector = take_vector(d);
     if (kind == TEXT_INDEX)
         index->text = take_text_index(d);
-    if (index->is_unique)
+    if (index->is_unique || index->has_claims)
         index->has_duplicates = take_u8(d, 1);
 }
 

@@ -269,7 +269,8 @@ static int load_rows(struct importer *importer, struct pl_database *db, struct p
     if (transfer->keeps_existing)
         importer->loader.absent_key = importer->table->keys.partition->name;
     else
-        importer->loader.keeps_items = pl_table_has_unique_index(importer->table);
+        importer->loader.keeps_items =
+            pl_table_has_unique_index(importer->table) || pl_table_has_claims(importer->table);
     importer->swaps = (struct pl_import_swaps){ db, importer->table, &importer->state, transfer->is_raw };
     rc = read_file(importer, why);
     if (rc == 0)

@@ -165,7 +165,7 @@ static bool mentions_region(const struct pl_table *table, struct pl_bytes region
 static int check_no_unique_index(const struct pl_table *table, struct pl_reason *why)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].is_unique)
+        if (table->indexes[i].is_unique || table->indexes[i].has_claims)
             return pl_reason_set(why, PL_EINVALID,
                                  "indexes.%.*s.unique: %.*s cannot have both a unique index and regions, "
                                  "because two regions could accept the same value",

@@ -3,6 +3,7 @@ add_library(pl_engine_records STATIC
   backlog.c
   bucket.c
   change.c
+  claim.c
   collection.c
   counters.c
   early_expiry.c

@@ -289,7 +289,7 @@ static void write_own_fields(struct pl_buf *out, const char *const *fields, size
 
 static void write_own_index_fields(struct pl_buf *out, const struct pl_index *index)
 {
-    const char *fields[] = { index->is_unique ? "unique" : NULL,
+    const char *fields[] = { index->is_unique || index->has_claims ? "unique" : NULL,
                              index->projection == PL_PROJECT_FUNCTION ? "project" : NULL };
 
     write_own_fields(out, fields, sizeof fields / sizeof fields[0]);
