@@ -40,7 +40,8 @@
  * PL_FEATURE_ATTACH adds 64 to the format. A trigger with the flag 128 (PL_FEATURE_LAMBDA) ends with: partial u8 ▸ concurrency u8.
  * With PL_FEATURE_DEFINITIONS_3, `partial` has 2 more if the trigger waits for its handler.
  *
- * With PL_FEATURE_DEFINITIONS_2, a unique index has the kind 3, and ends with has_duplicates u8. The names of an index with a
+ * With PL_FEATURE_RELEASE_7, a unique global index has the kind 5, and ends like a local one.
+ * With PL_FEATURE_DEFINITIONS_2, a unique local index has the kind 3, and ends with has_duplicates u8. The names of an index with a
  * function are its inputs. The highest bit of a trigger's `parallel` means is_unordered.
  *
  * Text indexes (PL_FEATURE_RELEASE_7) come after all other indexes, and have no builds. Each has the kind 4, and ends with:

@@ -1,6 +1,7 @@
 add_library(pl_engine_execute STATIC
   admission.c
   call_queue.c
+  claims.c
   cold.c
   commit.c
   computed_entries.c

@@ -3,6 +3,7 @@
 
 #include "base/trusted_clock.h"
 #include "engine/execute/admission.h"
+#include "engine/execute/claims.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
 #include "engine/execute/prepare.h"
@@ -27,6 +28,7 @@ void pl_evaluator_deinit(struct pl_evaluator *evaluator)
     pl_buf_deinit(&evaluator->script_bytes);
     pl_buf_deinit(&evaluator->scratch);
     pl_buf_deinit(&evaluator->change);
+    pl_buf_deinit(&evaluator->claims);
 }
 
 /*
@@ -353,6 +355,29 @@ static int check_unique(struct write *w)
         &(struct pl_unique_write){ w->op, w->table, w->script, pl_buf_view(&e->change) }, &e->why);
 }
 
+/* A migration runs inside other requests, so it can neither wait for another group nor fail on a duplicate there. */
+static int refuse_migration(struct write *w)
+{
+    struct pl_claim_change change;
+    const struct pl_index *index;
+
+    if (!pl_claim_change_take(&(struct pl_fields){ .rest = pl_buf_view(&w->evaluator->claims) }, &change))
+        return PL_ECORRUPT;
+    index = pl_claim_change_index(&change, w->table);
+    return pl_reason_set(&w->evaluator->why, PL_EREJECTED,
+                         "a migration cannot change an item's value in the unique index %.*s: use a job",
+                         (int)index->name.len, index->name.data);
+}
+
+static int store_claims(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+
+    if (pl_actor_is_migration(w->op->asked.actor))
+        return refuse_migration(w);
+    return e->defers_unique ? 0 : pl_claims_store(e, &e->claims, w->op, &e->change);
+}
+
 /* ---- the effects ------------------------------------------------------------------------------------ */
 
 static bool changes_nothing(const struct write *w)
@@ -559,7 +584,8 @@ static int write_effects(struct write *w)
                                   .routes = e->routes,
                                   .partition = w->op->plan.partition,
                                   .results = e->intents,
-                                  .resolved = w->intent != NULL ? &w->intent->results : NULL };
+                                  .resolved = w->intent != NULL ? &w->intent->results : NULL,
+                                  .claims = is_decided(w) ? NULL : &e->claims };
     int64_t old_bytes = w->has_old ? w->old.size_bytes : 0, new_bytes = w->has_new ? w->new.size_bytes : 0;
     struct pl_index_local_bytes local;
     int rc;
@@ -570,6 +596,8 @@ static int write_effects(struct write *w)
     pl_change_count(&e->change, w->op->plan.partition, w->table->id,
                     (int64_t)w->has_new - (int64_t)w->has_old, new_bytes - old_bytes);
     if (w->table->index_count > 0 && w->table->backup.kind == PL_BACKUP_NONE) {
+        if (w->intent != NULL)
+            work.claimed_indexes = w->intent->claimed_indexes;
         work.left_out = w->received != NULL ? w->received->left_out : NULL;
         rc = pl_index_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL, &local,
                              &w->evaluator->why);
@@ -579,6 +607,8 @@ static int write_effects(struct write *w)
             rc = check_unique(w);
         if (rc == 0 && !is_decided(w))
             rc = admit_to_indexes(w);
+        if (rc == 0 && !is_decided(w) && e->claims.len > 0)
+            rc = store_claims(w);
         if (rc == 0)
             rc = update_collection(w);
         if (rc != 0)
@@ -751,6 +781,7 @@ int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const s
 
     pl_arena_reset(&evaluator->arena);
     pl_buf_clear(&evaluator->change);
+    pl_buf_clear(&evaluator->claims);
     evaluator->why.text[0] = '\0';
     op->reply.rc = 0;
     op->reply.duplicate = NULL;

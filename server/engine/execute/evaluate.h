@@ -14,6 +14,7 @@
 #include "model/fence.h"
 #include "model/operation.h"
 
+struct pl_lock_table;
 struct pl_trusted_clock;
 
 /**
@@ -31,6 +32,7 @@ struct pl_evaluator {
     struct pl_clock clock;                 /* for the expiry of items and the capacity of the table */
     uint64_t collection_bytes_max;         /* engine/records/collection.h */
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
+    const struct pl_lock_table *locks;     /* with `routes`; may be NULL */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
     bool defers_unique;                    /* a transaction checks unique indexes after its last write */
     struct pl_history_clock history;       /* gives writes their times */
@@ -42,8 +44,9 @@ struct pl_evaluator {
     struct pl_buf new_bytes;               /* of the item an update or a script makes */
     struct pl_buf script_bytes;
     struct pl_buf scratch;
-    struct pl_buf change;                                   /* the result; empty: nothing changes */
-    struct pl_reason why;                                   /* of a refusal, on its way into the reply */
+    struct pl_buf change; /* the result; empty: nothing changes */
+    struct pl_buf claims; /* the changes of claims that the last write has yielded (claims.h) */
+    struct pl_reason why; /* of a refusal, on its way into the reply */
     struct pl_index_capacity used[PL_CAPACITY_INDEXES_MAX]; /* by the table's indexes */
     uint64_t quiet_until_ns[251]; /* of the reports of likely mistakes, by their subject */
     struct pl_old_shapes old_shapes;
@@ -57,7 +60,7 @@ void pl_evaluator_deinit(struct pl_evaluator *evaluator);
  *
  * Fills `op->reply` and returns its `rc`. The caller charges the cost when it commits the write
  * (engine/execute/admission.h). With 0, `evaluator->change` holds the effects until the next call; after a failure
- * it is empty.
+ * it is empty. PL_ELOCKED: the write needs a two-phase commit for its claims.
  */
 int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const struct pl_table *table,
                 struct pl_table_script *script);

@@ -6,6 +6,7 @@
 #include "engine/execute/prepare.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
+#include "engine/records/claim.h"
 
 /* ---- what an entry holds ---------------------------------------------------------------------------- */
 
@@ -207,6 +208,37 @@ int pl_index_is_queued(const struct pl_index_work *work, const struct pl_index *
     return index->global ? pl_outbox_is_needed(work->routes, work->view, pair) : 0;
 }
 
+/*
+ * True if claims change wherever entries are really added or removed, without a check. That holds while an index is filled, and
+ * for a write that was prepared before then.
+ */
+static bool claims_follow_entries(const struct pl_index_work *work, const struct pl_index *index)
+{
+    if (work->resolved == NULL)
+        return work->claims == NULL || index->state != PL_INDEX_ACTIVE;
+    for (struct pl_fields in = { .rest = work->claimed_indexes }; pl_fields_remain(&in);)
+        if (pl_fields_take_u32(&in) == index->id)
+            return false;
+    return true;
+}
+
+/* A resolve leaves the claims that were prepared to their own resolves. */
+static int change_claim(const struct pl_index_work *work, const struct pl_index *index,
+                        const struct pl_place *entry, bool is_added, bool is_queued)
+{
+    bool follows = claims_follow_entries(work, index);
+    struct pl_claim_change change;
+    int rc;
+
+    if (follows ? is_queued : work->resolved != NULL)
+        return 0;
+    rc = pl_claim_change_of(work->table, index, entry, is_added, work->arena, &change);
+    if (rc != 0 || follows)
+        return rc != 0 ? rc : pl_claim_apply(work->view, &change, work->arena, work->change, NULL);
+    pl_claim_change_put(work->claims, &change);
+    return pl_buf_status(work->claims);
+}
+
 int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index *index,
                          const struct pl_place *place, const struct pl_item *before,
                          const struct pl_item *after)
@@ -219,6 +251,12 @@ int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index
         return queued;
     if (index->is_unique && !queued && (before == NULL || after == NULL)) {
         int rc = pl_unique_count(work->view, index, place, after != NULL, work->change);
+
+        if (rc != 0)
+            return rc;
+    }
+    if (index->has_claims && (before == NULL || after == NULL)) {
+        int rc = change_claim(work, index, place, after != NULL, queued);
 
         if (rc != 0)
             return rc;

@@ -43,6 +43,10 @@ struct pl_index_work {
         *resolved;         /* a resolve: those results. An index that cannot take the item leaves it out */
     struct pl_buf *queued; /* private */
 
+    /* For unique global indexes (claims.h). Zeroes: claims follow the entries, and nothing is refused. */
+    struct pl_buf *claims;           /* receives the changes of claims */
+    struct pl_bytes claimed_indexes; /* a resolve: the indexes whose claims were prepared (lock.h) */
+
     uint32_t *
         left_out; /* a write from another region: counts the indexes that cannot take the item, and leave it out */
 };

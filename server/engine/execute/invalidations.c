@@ -68,7 +68,8 @@ static void append_locked_items(struct pl_invalidations *invalidations, const st
     if (pl_lock_record_read(effect->key, effect->value, &record) == 0)
         intents.rest = record.intents;
     while (pl_intent_take(&intents, &intent))
-        append(invalidations, pl_scope_of_item(intent.table_id, intent.pk, intent.tail));
+        if (!intent.is_claim)
+            append(invalidations, pl_scope_of_item(intent.table_id, intent.pk, intent.tail));
 }
 
 void pl_invalidations_add(struct pl_invalidations *invalidations, struct pl_bytes change)

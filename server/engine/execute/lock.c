@@ -156,12 +156,23 @@ void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode,
 
 /* ---- intents ------------------------------------------------------------------------------------------ */
 
-enum { HAS_VERSION = 0x80, ADDS = 0x40, FLAGS = HAS_VERSION | ADDS };
+enum { HAS_VERSION = 0x80, ADDS = 0x40, HAS_CLAIMS = 0x20, FLAGS = HAS_VERSION | ADDS | HAS_CLAIMS };
+
+static void put_claimed_indexes(struct pl_buf *intents, const struct pl_table *table)
+{
+    size_t begun = pl_fields_begin_sized(intents);
+
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].has_claims && table->indexes[i].state == PL_INDEX_ACTIVE)
+            pl_fields_put(intents, table->indexes[i].id, 4);
+    pl_fields_end_sized(intents, begun);
+}
 
 size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, const struct pl_table *table,
                        const struct pl_item *item)
 {
-    unsigned flags = (table->history.id != 0 ? HAS_VERSION : 0) | (write->plan.shares_lock ? ADDS : 0);
+    unsigned flags = (table->history.id != 0 ? HAS_VERSION : 0) | (write->plan.shares_lock ? ADDS : 0) |
+                     (pl_table_has_claims(table) ? HAS_CLAIMS : 0);
     size_t begun;
 
     pl_fields_put(intents, write->plan.partition, 2);
@@ -171,10 +182,31 @@ size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write,
     pl_fields_put(intents, write->asked.cascade_depth, 1);
     if (table->history.id != 0)
         pl_fields_put(intents, table->version, 8);
+    if ((flags & HAS_CLAIMS) != 0)
+        put_claimed_indexes(intents, table);
     pl_fields_put_sized(intents, write->plan.pk);
     pl_fields_put_sized(intents, write->plan.tail);
     pl_item_field_put(intents, item);
     return begun;
+}
+
+void pl_intent_put_claim(struct pl_buf *intents, const struct pl_claim_change *change)
+{
+    size_t begun;
+
+    pl_fields_put(intents, pl_claim_change_partition(change), 2);
+    begun = pl_fields_begin_sized(intents);
+    pl_fields_put(intents, 0, 4);
+    pl_claim_change_put(intents, change);
+    pl_fields_end_sized(intents, begun);
+}
+
+static bool take_claim(struct pl_fields *in, struct pl_fields *body, struct pl_intent *out)
+{
+    *out = (struct pl_intent){ .partition = out->partition, .is_claim = true };
+    pl_fields_require(in, pl_claim_change_take(body, &out->claim) &&
+                              pl_claim_change_partition(&out->claim) == out->partition);
+    return !in->failed;
 }
 
 bool pl_intent_take(struct pl_fields *in, struct pl_intent *out)
@@ -187,12 +219,16 @@ bool pl_intent_take(struct pl_fields *in, struct pl_intent *out)
     out->partition = pl_fields_take_u16(in);
     body.rest = pl_fields_take_sized(in);
     out->table_id = pl_fields_take_u32(&body);
+    if (out->table_id == 0)
+        return take_claim(in, &body, out);
+    out->is_claim = false;
     actor = (uint8_t)pl_fields_take(&body, 1, UINT8_MAX);
     pl_fields_require(&body, (actor & ~FLAGS) <= PL_ACTOR_RAW);
     out->actor = (enum pl_actor)(actor & ~FLAGS);
     out->adds = (actor & ADDS) != 0;
     out->cascade_depth = (uint8_t)pl_fields_take(&body, 1, UINT8_MAX);
     out->table_version = (actor & HAS_VERSION) != 0 ? pl_fields_take_u64(&body) : 0;
+    out->claimed_indexes = (actor & HAS_CLAIMS) != 0 ? pl_fields_take_sized(&body) : pl_str("");
     out->pk = pl_fields_take_sized(&body);
     out->tail = pl_fields_take_sized(&body);
     out->has_item = pl_item_field_take(&body, &out->item);

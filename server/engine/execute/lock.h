@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_EXECUTE_LOCK_H
 #define PL_ENGINE_EXECUTE_LOCK_H
 
+#include "engine/records/claim.h"
 #include "engine/records/item_field.h"
 #include "model/operation.h"
 
@@ -17,10 +18,12 @@
  *     lock key   mode u8 ▸ hash of the partition key u64 ▸ hash of the item's key u64
  *     intent     partition u16 ▸ length u32 ▸ table id u32 ▸ actor u8 ▸ cascade depth u8 ▸ length u32 ▸ pk ▸ length u32 ▸ tail ▸
  *                item ▸ for each index with a function: index id u32 ▸ the function's result
+ *     or         partition u16 ▸ length u32 ▸ 0 u32 ▸ the change of a claim (engine/records/claim.h)
  *
  * Numbers after the kind are little-endian, times are milliseconds of the wall clock, and items have the form of item_field.h.
  * In a table with a history, the actor has its highest bit set, and the table's version u64 follows the cascade depth.
  * An intent holds the new item and no effects, because buckets, counts and sequence numbers change until it is resolved.
+ * If the second round prepares the claims of some indexes, the actor has the bit 0x20 set, and length u32 ▸ their ids u32 precede pk.
  * Under a shared lock (shared_lock.h), the actor has the bit 0x40 set, and the item has only the key and the amounts to add.
  *
  * Writers append, and failures show in pl_buf_status(). Readers return views.
@@ -87,8 +90,12 @@ struct pl_intent {
     bool has_item;
     bool adds; /* `item` has the key and the amounts */
     struct pl_item item;
-    uint64_t table_version;  /* at the prepare; 0: the table had no history */
-    struct pl_bytes results; /* of the indexes' functions */
+    uint64_t table_version;          /* at the prepare; 0: the table had no history */
+    struct pl_bytes results;         /* of the indexes' functions */
+    struct pl_bytes claimed_indexes; /* ids u32 */
+
+    bool is_claim; /* then it has only `partition` and `claim`, and its `table_id` is 0, which no table has */
+    struct pl_claim_change claim;
 };
 
 /**
@@ -97,6 +104,7 @@ struct pl_intent {
  */
 size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, const struct pl_table *table,
                        const struct pl_item *item);
+void pl_intent_put_claim(struct pl_buf *intents, const struct pl_claim_change *change);
 /** False at the end, or if `in` fails. */
 bool pl_intent_take(struct pl_fields *in, struct pl_intent *out);
 

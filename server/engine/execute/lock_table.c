@@ -100,12 +100,17 @@ static const struct pl_lock *next_overlap(struct overlaps *walk)
     return NULL;
 }
 
-static bool is_own_reservation(const struct pl_lock *wanted, const struct pl_lock *other)
+/* All attempts of a transaction, and all runs of a function, have one priority. */
+static bool is_own(const struct pl_lock *wanted, const struct pl_lock *other)
 {
     const struct pl_priority *own = &wanted->request->priority, *its = &other->request->priority;
 
-    return other->key.mode == PL_LOCK_RESERVE && other->request->is_held && own->time_ms == its->time_ms &&
-           own->serial == its->serial;
+    return other->request->is_held && own->time_ms == its->time_ms && own->serial == its->serial;
+}
+
+static bool is_own_reservation(const struct pl_lock *wanted, const struct pl_lock *other)
+{
+    return other->key.mode == PL_LOCK_RESERVE && is_own(wanted, other);
 }
 
 static bool is_reserved(const struct pl_lock *wanted, const struct pl_lock_table *table)
@@ -159,6 +164,8 @@ static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struc
                 *meets_read = true;
             continue;
         }
+        if (request->passes_own_reads && other->key.mode == PL_LOCK_READ && is_own(wanted, other))
+            continue;
         if (other->request->is_held ? is_own_reservation(wanted, other) : !has_precedence)
             continue;
         other->request->is_awaited = true;
@@ -258,7 +265,8 @@ static bool conflicts_with_holder(const struct pl_lock_table *table, const struc
 
         for (const struct pl_lock *other; (other = next_overlap(&walk)) != NULL;)
             if (other->request->is_held && lock->key.mode != PL_LOCK_RESERVE &&
-                other->key.mode != PL_LOCK_RESERVE && modes_conflict(lock->key.mode, other->key.mode, true))
+                other->key.mode != PL_LOCK_RESERVE && modes_conflict(lock->key.mode, other->key.mode, true) &&
+                !(is_own(lock, other) && (lock->key.mode == PL_LOCK_READ || other->key.mode == PL_LOCK_READ)))
                 return true;
     }
     return false;

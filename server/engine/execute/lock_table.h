@@ -39,8 +39,9 @@ struct pl_lock_request {
     bool holds_nothing; /* elsewhere, so it may wait for anybody */
     bool
         is_plain_read; /* it waits only for holders: a waiter may be waiting for the reader's own reservation */
-    bool has_reservation; /* and yet holds nothing, because it commits within one group */
-    bool is_prepare;      /* it will hold its locks. Other operations only wait until the locks are free */
+    bool has_reservation;  /* and yet holds nothing, because it commits within one group */
+    bool is_prepare;       /* it will hold its locks. Other operations only wait until the locks are free */
+    bool passes_own_reads; /* it locks the claims of a transaction, which may have looked them up */
     bool is_held;
     bool is_awaited;   /* it was in the way of another */
     bool is_reading;   /* see pl_lock_table_begin_read() */

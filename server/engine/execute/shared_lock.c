@@ -23,7 +23,7 @@ static bool takes_any_order(const struct pl_table *table)
 {
     uint32_t supported = PL_TABLE_HAS_TTL | PL_TABLE_HAS_STREAM | PL_TABLE_HAS_TRIGGERS |
                          PL_TABLE_HAS_CONDITIONS | PL_TABLE_HAS_DECLARED_TYPES | PL_TABLE_HAS_THROUGHPUT |
-                         PL_TABLE_HAS_GLOBAL_INDEX;
+                         PL_TABLE_HAS_GLOBAL_INDEX | PL_TABLE_HAS_CLAIMS;
 
     return pl_table_has_only(table, supported);
 }

@@ -3,6 +3,7 @@
 
 #include "base/timed_wait.h"
 #include "engine/execute/admission.h"
+#include "engine/execute/claims.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/direct.h"
 #include "engine/execute/prepare_transaction.h"
@@ -18,6 +19,7 @@ void pl_transact_deinit(struct pl_transact *transact)
     pl_inflight_free(transact->staged);
     pl_arena_deinit(&transact->arena);
     pl_buf_deinit(&transact->unique_writes);
+    pl_buf_deinit(&transact->claims);
     pl_buf_deinit(&transact->change);
 }
 
@@ -39,6 +41,7 @@ static int clear(struct pl_transact *transact)
     transact->shared_ms = 0;
     pl_arena_reset(&transact->arena);
     pl_buf_clear(&transact->unique_writes);
+    pl_buf_clear(&transact->claims);
     /* Memory that a large transaction needed is not kept for small ones. */
     if (transact->change.capacity > KEPT_BYTES_MAX)
         pl_buf_deinit(&transact->change);
@@ -144,6 +147,17 @@ struct unique_write {
     size_t offset, len; /* of its effects in the transaction's change */
 };
 
+static void gather_claims(struct pl_transact *transact, const struct pl_evaluator *evaluator)
+{
+    struct pl_fields in = { .rest = pl_buf_view(&evaluator->claims) };
+    struct pl_claim_change change;
+
+    while (pl_claim_change_take(&in, &change)) {
+        change.writer = transact->position;
+        pl_claim_change_put(&transact->claims, &change);
+    }
+}
+
 static int judge_child(struct pl_transact *transact, struct pl_evaluator *evaluator,
                        struct pl_operation *child, struct pl_script *script, uint32_t times)
 {
@@ -157,7 +171,24 @@ static int judge_child(struct pl_transact *transact, struct pl_evaluator *evalua
 
         pl_buf_append(&transact->unique_writes, &write, sizeof write);
     }
+    if (evaluator->claims.len > 0)
+        gather_claims(transact, evaluator);
     return stage(transact, pl_buf_view(&evaluator->change));
+}
+
+/* Call this when all children are staged. A prepare leaves the claims to the second round. */
+static int store_claims(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    int rc;
+
+    if (transact->claims.len == 0)
+        return pl_buf_status(&transact->claims);
+    if (evaluator->intents != NULL)
+        return pl_claim_changes_sum(&transact->claims, &evaluator->arena);
+    rc = pl_claims_store(evaluator, &transact->claims, op->children, &transact->change);
+    if (rc == PL_EREJECTED)
+        return pl_prepare_cancelled(op);
+    return rc != 0 ? rc : check_room(transact, op);
 }
 
 /* Call this when all children are staged. */
@@ -218,6 +249,7 @@ static int judge_children(struct pl_transact *transact, struct pl_evaluator *eva
     for (uint32_t i = first; i < op->child_count; i++) {
         struct pl_operation *child = &op->children[i];
 
+        transact->position = i;
         rc = judge_child(transact, evaluator, child, script, times);
         if (rc != 0 && !cancels(rc)) {
             op->reply.why = child->reply.why; /* whose memory lives as long as ours */
@@ -290,6 +322,8 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
     rc = judge_children(transact, evaluator, op, script, first);
     if (rc == 0)
         rc = check_unique(transact, evaluator, op, script);
+    if (rc == 0)
+        rc = store_claims(transact, evaluator, op);
     evaluator->defers_unique = false;
     evaluator->history.is_shared = false;
     evaluator->view = view;
@@ -370,6 +404,20 @@ int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation
     return pl_prepare_cancelled(op);
 }
 
+/* The cleanup of an index that was dropped may have passed already. */
+static int resolve_claim(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                         const struct pl_claim_change *change, const struct pl_tables *tables)
+{
+    int rc;
+
+    if (pl_claim_change_index(change, pl_tables_find_id(tables, change->table_id)) == NULL)
+        return 0;
+    pl_arena_reset(&evaluator->arena);
+    pl_buf_clear(&evaluator->change);
+    rc = pl_claim_apply(&evaluator->view, change, &evaluator->arena, &evaluator->change, NULL);
+    return rc != 0 ? rc : stage(transact, pl_buf_view(&evaluator->change));
+}
+
 int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evaluator,
                         struct pl_bytes *intents, uint64_t commit_ms, const struct pl_tables *tables,
                         struct pl_script *script)
@@ -384,6 +432,10 @@ int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evalu
     while (rc == 0 && transact->change.len < RESOLVE_BYTES && pl_intent_take(&in, &intent)) {
         const struct pl_table *table = pl_tables_find_stored(tables, intent.table_id);
 
+        if (intent.is_claim) {
+            rc = resolve_claim(transact, evaluator, &intent.claim, tables);
+            continue;
+        }
         if (table == NULL)
             continue; /* it was dropped, and left no backup */
         rc = pl_evaluate_intent(evaluator, &intent, table, functions_of(script, table));

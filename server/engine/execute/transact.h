@@ -21,6 +21,8 @@ struct pl_transact {
     struct pl_inflight *staged;  /* made when first needed */
     struct pl_arena arena;       /* of what is staged */
     struct pl_buf unique_writes; /* the children whose unique values are still to be checked */
+    struct pl_buf claims;        /* the children's changes of claims (claims.h). A prepare leaves their sum */
+    uint32_t position;           /* of the child that is evaluated */
     struct pl_buf change;        /* the result; empty: nothing changes */
     uint32_t scripts_ms_max;     /* after so much Lua no further child may run any; 0: no limit */
     uint64_t scripts_ns;         /* of the transaction that is judged */
@@ -44,7 +46,7 @@ void pl_transact_deinit(struct pl_transact *transact);
  *
  * 0: `transact->change` holds the effects until the next call. PL_ECANCELLED: the children's replies say why.
  * Otherwise the whole has failed: PL_ENOMEM, for example, or PL_ELIMIT when the change would be too large for
- * the journal. With a failure there are no effects.
+ * the journal, or PL_ELOCKED when its claims need a two-phase commit. With a failure there are no effects.
  *
  * A commit that is current goes on after the children that its run has staged, if their effects are still here.
  *

@@ -265,6 +265,10 @@ int pl_claim_apply(const struct pl_write_view *view, const struct pl_claim_chang
     content = combine(claim.owners, change->owners, COUNT_BYTES, arena, &len);
     if (content == NULL)
         return PL_ENOMEM;
+    if ((claim.count > 1) != (claim.count + change->added > 1))
+        pl_change_count(effects, pl_claim_change_partition(change),
+                        pl_claim_shared_id(pl_get_be32(change->key.data + ID_AT)), claim.count > 1 ? -1 : 1,
+                        0);
     claim.count += change->added;
     if (count != NULL)
         *count = claim.count;

@@ -25,6 +25,12 @@ struct pl_claim_record {
 void pl_claim_key(struct pl_key *out, const struct pl_index *index, uint32_t partition_count,
                   struct pl_bytes pk, struct pl_bytes sk);
 
+/** The id of the counter (counters.h) whose items are the values of an index that have several owners. */
+static inline uint32_t pl_claim_shared_id(uint32_t index_id)
+{
+    return index_id | UINT32_C(1) << 31;
+}
+
 /** PL_ECORRUPT. */
 int pl_claim_read(struct pl_item item, struct pl_claim_record *out);
 
@@ -72,7 +78,7 @@ bool pl_claim_change_take(struct pl_fields *in, struct pl_claim_change *out);
 int pl_claim_changes_sum(struct pl_buf *list, struct pl_arena *arena);
 
 /**
- * Append the effect of `change` to `effects`. It refuses no count. `view` must have the earlier changes of this claim. `count`, which
+ * Append the effects of `change` to `effects`. It refuses no count. `view` must have the earlier changes of this claim. `count`, which
  * may be NULL, receives the new count. PL_ECORRUPT, PL_EIO, PL_ENOMEM.
  */
 int pl_claim_apply(const struct pl_write_view *view, const struct pl_claim_change *change,
