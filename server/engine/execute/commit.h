@@ -71,6 +71,11 @@ struct pl_dry_run {
     struct pl_deferred_charges *deferred; /* NULL: a refused request is charged at once (admission.h) */
 };
 
+static inline bool pl_is_single_write(const struct pl_operation *op)
+{
+    return op->name == PL_OP_PUT || op->name == PL_OP_UPDATE || op->name == PL_OP_DELETE;
+}
+
 /** The operations on single items that `request` consists of: its children, or else itself. */
 static inline struct pl_operation *pl_request_parts(struct pl_operation *request, uint32_t *count)
 {

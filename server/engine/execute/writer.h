@@ -45,6 +45,12 @@ struct pl_writer {
     int (*change_catalog)(struct pl_writer *writer, int rc, struct pl_catalog *next, struct pl_buf *change);
     /** pl_schema_stop_fill(), which replaces the catalog's tables. A group that copies the catalog only asks for it, as above. */
     int (*stop_fill)(struct pl_writer *writer, uint32_t fill_id);
+    /**
+     * Begin a transaction that deletes the expired item with `keys`, whose evaluation has returned PL_ELOCKED. If that commits, it
+     * adds 1 to `*count`, which must last as long as the shard. PL_EOVERLOAD: too many are under way. PL_ENOMEM, PL_ECORRUPT.
+     */
+    int (*expire_later)(struct pl_writer *writer, const struct pl_table *table, struct pl_item keys,
+                        uint64_t *count);
     void *state;
 };
 

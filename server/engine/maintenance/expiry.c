@@ -71,14 +71,26 @@ static int prepare(struct step *step, struct pl_item keys)
     return pl_prepare_place(op, step->table, keys, step->writer->partition_count);
 }
 
-static int evaluate(struct step *step)
+/* The transaction may fail, so the item is kept like a locked one. The step ends when enough of them are under way. */
+static int expire_in_transaction(struct step *step, struct pl_item keys)
+{
+    int rc = step->writer->expire_later(step->writer, step->table, keys, &step->reaper->expired);
+
+    if (rc == PL_EOVERLOAD)
+        step->entries_left = 0;
+    return rc == 0 || rc == PL_EOVERLOAD ? PL_ELOCKED : rc;
+}
+
+static int evaluate(struct step *step, struct pl_item keys)
 {
     struct pl_writer *writer = step->writer;
     struct pl_table_script *script = NULL;
+    int rc;
 
     if (writer->script != NULL && step->table->module.len > 0)
         script = pl_script_table(writer->script, step->table->name);
-    return pl_evaluate(writer->evaluator, &step->op, step->table, script);
+    rc = pl_evaluate(writer->evaluator, &step->op, step->table, script);
+    return rc == PL_ELOCKED ? expire_in_transaction(step, keys) : rc;
 }
 
 /* The migration may give the item a later expiry. While it cannot run, the item is kept like a locked one. */
@@ -100,7 +112,7 @@ static int expire(struct step *step, struct pl_item keys)
     if (rc == 0 && pl_table_migration_id(step->table) != 0)
         rc = migrate(step);
     if (rc == 0)
-        rc = evaluate(step);
+        rc = evaluate(step, keys);
     if (rc == 0)
         rc = writer->append(writer, step->op.plan.partition, pl_buf_view(&writer->evaluator->change),
                             PL_JOURNAL_SHRINK);

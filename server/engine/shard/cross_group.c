@@ -2,6 +2,7 @@
 #include "engine/shard/cross_group.h"
 
 #include "engine/execute/commit.h"
+#include "engine/execute/prepare.h"
 #include "engine/outbox/receiver.h"
 #include "engine/records/history.h"
 #include "engine/shard/catalog_state.h"
@@ -20,7 +21,7 @@
 
 #include <stdlib.h>
 
-enum { INBOX_BYTES_MAX = 64 << 20 };
+enum { INBOX_BYTES_MAX = 64 << 20, EXPIRIES_MAX = 1024 };
 
 /* The messages of one RPC. */
 struct letter {
@@ -29,6 +30,13 @@ struct letter {
     size_t len;
     struct pl_fields rest;
     char bytes[];
+};
+
+/* The delete of an expired item that has become a transaction. Nobody waits for its reply. */
+struct expiry {
+    struct expiry *next, **at;
+    uint64_t *count;
+    struct pl_operation op;
 };
 
 struct pl_cross_group {
@@ -40,6 +48,8 @@ struct pl_cross_group {
     struct pl_fetches fetches;
     struct letter *inbox, **inbox_end;
     size_t inbox_bytes;
+    struct expiry *expiries;
+    uint32_t expiry_count;
     uint32_t unloaded; /* 1 + a partition that was gained, and whose records could not be loaded yet */
     bool is_loaded;    /* for a leadership, which may be over */
     bool is_stopping;
@@ -90,6 +100,7 @@ static void set_crossing(struct pl_shard *shard, bool crosses)
 {
     shard->crosses_groups = crosses;
     shard->evaluator.routes = crosses ? &shard->cross_group->routes : NULL;
+    shard->evaluator.locks = crosses ? shard->cross_group->locks : NULL;
 }
 
 static void drop_oldest_letter(struct pl_cross_group *x)
@@ -489,6 +500,76 @@ void pl_shard_end_backfill_step(struct pl_shard *shard)
     pl_outbox_gate(shard->cross_group->outbox);
 }
 
+/* ---- writes that need a transaction for their claims --------------------------------------------------- */
+
+int pl_shard_coordinate(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_leader_turn turn = turn_of(shard);
+    int rc;
+
+    op->reply.rc = 0;
+    op->reply.why = NULL;
+    op->reply.crosses_groups = true;
+    if (op->plan.commit != NULL)
+        op->plan.commit->is_current = false;
+    rc = pl_coordinator_begin(shard->cross_group->coordinator, &turn, op);
+    shard->holds_writes = shard->holds_writes || must_hold_writes(shard);
+    return rc;
+}
+
+static void free_expiry(struct pl_cross_group *x, struct expiry *expiry)
+{
+    *expiry->at = expiry->next;
+    if (expiry->next != NULL)
+        expiry->next->at = expiry->at;
+    x->expiry_count--;
+    pl_operation_deinit(&expiry->op);
+    free(expiry);
+}
+
+int pl_shard_coordinate_expiry(struct pl_shard *shard, const struct pl_table *table, struct pl_item keys,
+                               uint64_t *count)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    struct expiry *expiry = x->expiry_count < EXPIRIES_MAX ? malloc(sizeof *expiry) : NULL;
+    int rc;
+
+    if (expiry == NULL)
+        return x->expiry_count < EXPIRIES_MAX ? PL_ENOMEM : PL_EOVERLOAD;
+    *expiry = (struct expiry){ .next = x->expiries, .at = &x->expiries, .count = count };
+    if (expiry->next != NULL)
+        expiry->next->at = &expiry->next;
+    x->expiries = expiry;
+    x->expiry_count++;
+    pl_operation_init(&expiry->op, PL_OP_DELETE);
+    expiry->op.owner = x;
+    expiry->op.asked.actor = PL_ACTOR_EXPIRY;
+    rc = pl_prepare_place(&expiry->op, table, keys, shard->partition_count);
+    expiry->op.plan.table = pl_table_ref((struct pl_table *)table);
+    if (rc == 0)
+        rc = pl_shard_coordinate(shard, &expiry->op);
+    if (rc != 0)
+        free_expiry(x, expiry);
+    return rc;
+}
+
+/* As pl_shard_finish(), if `op` is an expiry. It needs no batch, because nobody is told of it. */
+static bool finish_expiry(struct pl_cross_group *x, struct pl_operation *op)
+{
+    struct expiry *expiry;
+
+    if (op->owner != x)
+        return false;
+    if (op->holds > 0) {
+        op->holds--;
+        return true;
+    }
+    expiry = pl_container_of(op, struct expiry, op);
+    *expiry->count += op->reply.rc == 0 || op->reply.rc == PL_EUNSURE;
+    free_expiry(x, expiry);
+    return true;
+}
+
 /* ---- opening and closing ------------------------------------------------------------------------------ */
 
 /* If the token is known, the index entries of its first request may still be queued. */
@@ -519,19 +600,29 @@ static void answer(void *state, struct pl_operation *op, int rc)
     struct pl_shard *shard = state;
 
     op->reply.rc = rc;
+    if (finish_expiry(shard->cross_group, op))
+        return;
+    if (pl_is_single_write(op)) {
+        op->reply.has_item = op->reply.has_item && (rc == 0 || rc == PL_ECONDITION);
+        op->reply.epoch = shard->is_spread ? shard->cross_group->routes.epochs[op->plan.partition] : 0;
+        op->reply.crosses_groups = rc == 0;
+    }
     /* A reply that is held waits for the resolves, and those wait for the entries. */
     if (rc == 0 && op->holds == 0 && op->name != PL_OP_TRANSACT_GET) {
         pl_shard_await_entries(shard, op);
         op->reply.crosses_groups = true;
     }
-    shard->stats.transactions += op->name != PL_OP_UPDATE_PROGRESS;
+    shard->stats.transactions += op->name != PL_OP_UPDATE_PROGRESS && !pl_is_single_write(op);
     shard->stats.writes += op->name != PL_OP_TRANSACT_GET;
     pl_shard_finish_when_durable(shard, op);
 }
 
 static void release(void *state, struct pl_operation *op)
 {
-    pl_shard_finish(state, op);
+    struct pl_shard *shard = state;
+
+    if (!finish_expiry(shard->cross_group, op))
+        pl_shard_finish(shard, op);
 }
 
 struct pl_cross_group *pl_cross_group_new(struct pl_shard *shard)
@@ -564,6 +655,8 @@ void pl_cross_group_free(struct pl_cross_group *x)
         drop_oldest_letter(x);
     pl_participant_free(x->participant);
     pl_coordinator_free(x->coordinator);
+    while (x->expiries != NULL)
+        free_expiry(x, x->expiries);
     pl_outbox_free(x->outbox);
     pl_peek_deinit(&x->fetches.peek);
     free(x->locks);

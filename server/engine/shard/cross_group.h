@@ -42,6 +42,16 @@ bool pl_shard_step_cross_group(struct pl_shard *shard);
  */
 int pl_shard_admit(struct pl_shard *shard, struct pl_operation *op);
 
+/**
+ * The evaluation of an admitted write or transaction has returned PL_ELOCKED (engine/execute/claims.h). 0: a two-phase commit has
+ * taken it, and evaluates it again. PL_ENOMEM, PL_EOVERLOAD.
+ */
+int pl_shard_coordinate(struct pl_shard *shard, struct pl_operation *op);
+
+/** The same for an expiry: see `expire_later` in engine/execute/writer.h. */
+int pl_shard_coordinate_expiry(struct pl_shard *shard, const struct pl_table *table, struct pl_item keys,
+                               uint64_t *count);
+
 /** See pl_fetches_begin(). */
 void pl_shard_fetch(struct pl_shard *shard, struct pl_operation *call);
 

@@ -231,6 +231,11 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
         return;
     if (rc == 0)
         rc = evaluate(shard, op);
+    if (rc == PL_ELOCKED && shard->crosses_groups) {
+        rc = pl_shard_coordinate(shard, op);
+        if (rc == 0)
+            return;
+    }
     if (rc == 1) {
         op->next = NULL;
         pl_shard_submit(shard, op);

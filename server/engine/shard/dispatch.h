@@ -29,7 +29,7 @@ int pl_shard_refresh_table(struct pl_shard *shard, struct pl_operation *op);
 /** transaction.c: TRANSACT_GET, TRANSACT_WRITE, and the commit of a procedure. */
 int pl_shard_transact(struct pl_shard *shard, struct pl_operation *op);
 
-/** The same, and a trigger's step, across groups: see struct pl_coordinator_callbacks. */
+/** The same, a trigger's step and a single write, across groups: see struct pl_coordinator_callbacks. */
 int pl_shard_check_attempt(struct pl_shard *shard, struct pl_operation *op);
 int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record);
 int pl_shard_refuse_attempt(struct pl_shard *shard, struct pl_operation *op, int rc, bool out_of_time);

@@ -68,6 +68,12 @@ void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes bod
         (void)stop_fill(&writer, pl_get_le32(body.data));
 }
 
+static int expire_later(struct pl_writer *writer, const struct pl_table *table, struct pl_item keys,
+                        uint64_t *count)
+{
+    return pl_shard_coordinate_expiry(writer->state, table, keys, count);
+}
+
 struct pl_writer pl_shard_writer(struct pl_shard *shard)
 {
     return (struct pl_writer){ .view = &shard->evaluator.view,
@@ -89,6 +95,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .append = append,
                                .change_catalog = change_catalog,
                                .stop_fill = stop_fill,
+                               .expire_later = expire_later,
                                .state = shard };
 }
 

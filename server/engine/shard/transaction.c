@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/dispatch.h"
 
+#include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/internal.h"
@@ -102,10 +103,10 @@ int pl_shard_transact(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc = op->plan.commit != NULL ? 0 : refresh_tables(shard, op);
 
-    shard->stats.transactions++;
-    if (rc != 0)
-        return rc;
-    return op->name == PL_OP_TRANSACT_GET ? pl_transact_get(&shard->evaluator, op) : write_all(shard, op);
+    if (rc == 0)
+        rc = op->name == PL_OP_TRANSACT_GET ? pl_transact_get(&shard->evaluator, op) : write_all(shard, op);
+    shard->stats.transactions += rc != PL_ELOCKED; /* its attempt is counted */
+    return rc;
 }
 
 /* ---- across groups ------------------------------------------------------------------------------------ */
@@ -124,19 +125,58 @@ static int check_attempt(struct pl_shard *shard, struct pl_operation *op, struct
     return rc == 0 && is_function(op) ? pl_shard_refresh_writes(shard, op) : rc;
 }
 
+static int check_single(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = pl_shard_refresh_table(shard, op);
+
+    return rc != 0 ? rc : pl_shard_check_room(shard, op);
+}
+
+/* Its participant has taken it for the child of a transaction, which costs twice as much. */
+static void charge_single(struct pl_shard *shard, struct pl_operation *op)
+{
+    op->reply.capacity.table_halves /= 2;
+    pl_admission_charge(op->plan.table, &op->reply.capacity, &shard->options.clock);
+}
+
+static int commit_single(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record)
+{
+    int rc = check_single(shard, op);
+
+    if (rc == 0 && record.len > 0)
+        rc = pl_shard_append(shard, op->plan.partition, record,
+                             pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK, pl_operation_why(op));
+    if (rc == 0)
+        charge_single(shard, op);
+    return rc;
+}
+
+static int refuse_single(struct pl_shard *shard, struct pl_operation *op, int rc)
+{
+    if (rc == PL_ECANCELLED)
+        rc = op->reply.rc != 0 ? op->reply.rc : PL_EIO;
+    shard->stats.conditions_failed += rc == PL_ECONDITION && op->asked.actor != PL_ACTOR_EXPIRY;
+    if (rc == PL_ECONDITION || rc == PL_EREJECTED)
+        charge_single(shard, op);
+    return rc;
+}
+
 int pl_shard_check_attempt(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_token_lookup token;
 
-    return check_attempt(shard, op, &token);
+    return pl_is_single_write(op) ? check_single(shard, op) : check_attempt(shard, op, &token);
 }
 
 int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record)
 {
     const struct pl_commit *function = op->plan.commit;
     struct pl_token_lookup token = { 0 };
-    int rc = check_attempt(shard, op, &token);
+    int rc;
 
+    if (pl_is_single_write(op))
+        return commit_single(shard, op, record);
+    rc = check_attempt(shard, op, &token);
     if (rc != 0)
         return rc;
     if (op->name == PL_OP_TRANSACT_GET)
@@ -154,6 +194,8 @@ int pl_shard_refuse_attempt(struct pl_shard *shard, struct pl_operation *op, int
 {
     struct pl_token_lookup token;
 
+    if (pl_is_single_write(op))
+        return refuse_single(shard, op, rc);
     if (pl_operation_has_token(op) && pl_shard_find_token(shard, op, &token) == PL_EMOVED) {
         op->reply.why = NULL;
         for (uint32_t i = 0; i < op->child_count; i++)

@@ -3,6 +3,7 @@
 
 #include "base/feature.h"
 #include "engine/catalog/catalog.h"
+#include "engine/execute/claims.h"
 #include "model/token_home.h"
 #include "model/transaction.h"
 #include "model/wire.h"
@@ -17,10 +18,21 @@ void pl_attempt_deinit(struct pl_attempt *attempt)
     free(attempt->shares);
     free(attempt->parts);
     free(attempt->positions);
+    pl_buf_deinit(&attempt->claims);
+    attempt->is_in_second_round = false;
     attempt->positions = NULL;
     attempt->shares = NULL;
     attempt->parts = NULL;
     attempt->share_count = attempt->part_count = 0;
+}
+
+static struct pl_attempt_share *search_share(const struct pl_attempt *attempt, uint16_t partition,
+                                             bool is_of_claims)
+{
+    for (uint32_t i = 0; i < attempt->share_count; i++)
+        if (attempt->shares[i].partition == partition && attempt->shares[i].is_of_claims == is_of_claims)
+            return &attempt->shares[i];
+    return NULL;
 }
 
 struct pl_attempt_share *pl_attempt_share(const struct pl_attempt *attempt, uint16_t partition)
@@ -28,10 +40,14 @@ struct pl_attempt_share *pl_attempt_share(const struct pl_attempt *attempt, uint
     if (attempt->positions != NULL)
         return attempt->positions[partition] == 0 ? NULL
                                                   : &attempt->shares[attempt->positions[partition] - 1];
-    for (uint32_t i = 0; i < attempt->share_count; i++)
-        if (attempt->shares[i].partition == partition)
-            return &attempt->shares[i];
-    return NULL;
+    return search_share(attempt, partition, false);
+}
+
+struct pl_attempt_share *pl_attempt_share_of(const struct pl_attempt *attempt,
+                                             const struct pl_resolution *resolution)
+{
+    return pl_prepare_is_of_claims(resolution->prepare) ? search_share(attempt, resolution->partition, true)
+                                                        : pl_attempt_share(attempt, resolution->partition);
 }
 
 static struct pl_bytes reads_of(const struct pl_operation *op)
@@ -46,30 +62,46 @@ static uint16_t partition_of(const struct pl_read *read)
 
 static uint32_t child_count(const struct pl_attempt *attempt, const struct pl_operation *op)
 {
-    return attempt->reserves ? 0 : op->child_count;
+    return pl_is_single_write(op) ? 1 : attempt->reserves ? 0 : op->child_count;
+}
+
+/* A single write is its own only child. */
+static struct pl_operation *child_at(const struct pl_operation *op, uint32_t position)
+{
+    return pl_is_single_write(op) ? (struct pl_operation *)op : &op->children[position];
 }
 
 /* ---- planning ----------------------------------------------------------------------------------------- */
 
-/* Returns the part that has the partition. */
+/* Add a share to the present round, and return its part. */
+static struct pl_attempt_part *append_share(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
+                                            const struct pl_leader_turn *turn, uint16_t partition)
+{
+    uint16_t group = pl_rpc_queue_owner(rpcs, turn->writer.epochs, partition), part = 0;
+    bool is_of_claims = attempt->is_in_second_round;
+
+    while (part < attempt->part_count &&
+           (attempt->parts[part].group != group || attempt->parts[part].is_of_claims != is_of_claims))
+        part++;
+    if (part == attempt->part_count)
+        attempt->parts[attempt->part_count++] =
+            (struct pl_attempt_part){ .group = group, .is_of_claims = is_of_claims };
+    attempt->shares[attempt->share_count++] =
+        (struct pl_attempt_share){ .partition = partition, .part = part, .is_of_claims = is_of_claims };
+    return &attempt->parts[part];
+}
+
+/* Returns the part that has the partition in the first round. */
 static struct pl_attempt_part *add_share(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
                                          const struct pl_leader_turn *turn, uint16_t partition)
 {
     const struct pl_attempt_share *share = pl_attempt_share(attempt, partition);
-    uint16_t group, part = 0;
 
     if (share != NULL)
         return &attempt->parts[share->part];
-    group = pl_rpc_queue_owner(rpcs, turn->writer.epochs, partition);
-    while (part < attempt->part_count && attempt->parts[part].group != group)
-        part++;
-    if (part == attempt->part_count)
-        attempt->parts[attempt->part_count++] = (struct pl_attempt_part){ .group = group };
-    attempt->shares[attempt->share_count++] =
-        (struct pl_attempt_share){ .partition = partition, .part = part };
     if (attempt->positions != NULL)
-        attempt->positions[partition] = (uint16_t)attempt->share_count;
-    return &attempt->parts[part];
+        attempt->positions[partition] = (uint16_t)(attempt->share_count + 1);
+    return append_share(attempt, rpcs, turn, partition);
 }
 
 /* A leader of 0.6.0 would drop a longer prepare as malformed. Only a function has so many writes. */
@@ -91,9 +123,15 @@ static int check_part_sizes(const struct pl_attempt *attempt, uint16_t own_group
 
 bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored)
 {
-    for (const struct pl_operation *child = op->children; child < op->children + op->child_count; child++)
+    for (uint32_t i = 0; i < child_count(attempt, op); i++) {
+        const struct pl_operation *child = child_at(op, i);
+
         if (child->name != PL_OP_GET && child->name != PL_OP_CONDITION_CHECK &&
             !(only_stored && pl_attempt_share_is_in_memory(pl_attempt_share(attempt, child->plan.partition))))
+            return true;
+    }
+    for (uint32_t i = 0; i < attempt->share_count; i++)
+        if (attempt->shares[i].is_of_claims && !pl_attempt_share_is_in_memory(&attempt->shares[i]))
             return true;
     return false;
 }
@@ -144,11 +182,13 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
         (most > SEARCHED_SHARES_MAX && attempt->positions == NULL))
         return PL_ENOMEM;
     for (uint32_t i = 0; i < child_count(attempt, op); i++)
-        add_share(attempt, rpcs, turn, op->children[i].plan.partition)->child_count++;
+        add_share(attempt, rpcs, turn, child_at(op, i)->plan.partition)->child_count++;
     for (reads = reads_of(op); pl_read_set_take(&reads, &read);)
         add_share(attempt, rpcs, turn, partition_of(&read));
     for (uint32_t i = 0; i < op->child_count; i++)
         op->children[i].reply = (struct pl_reply){ 0 };
+    if (pl_is_single_write(op))
+        op->reply = (struct pl_reply){ 0 };
     if ((turn->writer.catalog->features & PL_FEATURE_RING_TRANSACTIONS) != 0)
         plan_validation(attempt, rpcs->group, op);
     op->reply.why = NULL;
@@ -157,6 +197,44 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
     attempt->failure = 0;
     attempt->out_of_time = false;
     return check_part_sizes(attempt, rpcs->group, turn, op);
+}
+
+static int make_room(struct pl_attempt *attempt, size_t more)
+{
+    void *shares = realloc(attempt->shares, (attempt->share_count + more) * sizeof *attempt->shares), *parts;
+
+    if (shares == NULL)
+        return PL_ENOMEM;
+    attempt->shares = shares;
+    parts = realloc(attempt->parts, (attempt->part_count + more) * sizeof *attempt->parts);
+    if (parts == NULL)
+        return PL_ENOMEM;
+    attempt->parts = parts;
+    return 0;
+}
+
+/* The sum is sorted, so the claims of a partition come in a row. */
+static int plan_second_round(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
+                             const struct pl_leader_turn *turn)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_claim_change change;
+    struct pl_fields in;
+    uint32_t last = UINT32_MAX;
+    int rc = pl_claim_changes_sum(&attempt->claims, &arena);
+
+    pl_arena_deinit(&arena);
+    attempt->is_in_second_round = true;
+    in = (struct pl_fields){ .rest = pl_buf_view(&attempt->claims) };
+    while (rc == 0 && pl_claim_change_take(&in, &change)) {
+        if (pl_claim_change_partition(&change) == last)
+            continue;
+        last = pl_claim_change_partition(&change);
+        rc = make_room(attempt, 1);
+        if (rc == 0)
+            append_share(attempt, rpcs, turn, (uint16_t)last);
+    }
+    return rc;
 }
 
 /* ---- preparing ---------------------------------------------------------------------------------------- */
@@ -175,8 +253,8 @@ static int copy_part(const struct pl_attempt *attempt, uint32_t part, const stru
     out->features = attempt->parts[part].child_count > PL_TRANSACTION_CHILDREN_MAX ? PL_FEATURE_RELEASE_7 : 0;
     out->children = malloc((1 + attempt->parts[part].child_count) * sizeof *out->children);
     for (uint32_t i = 0; out->children != NULL && i < child_count(attempt, op); i++)
-        if (is_in_part(attempt, op->children[i].plan.partition, part))
-            pl_prepare_message_copy_child(&out->children[out->child_count++], &op->children[i]);
+        if (is_in_part(attempt, child_at(op, i)->plan.partition, part))
+            pl_prepare_message_copy_child(&out->children[out->child_count++], child_at(op, i));
     return out->children == NULL ? PL_ENOMEM : 0;
 }
 
@@ -197,6 +275,32 @@ static int write_prepare(const struct pl_attempt *attempt, struct pl_prepare_mes
         pl_prepare_message_write(prepare, out);
     pl_buf_deinit(&own);
     free(prepare->op.children);
+    return rc;
+}
+
+/* The second round holds the locks of the first, so it must not wait for an older request. */
+static int write_claims(const struct pl_attempt *attempt, struct pl_prepare_message *prepare,
+                        struct pl_buf *out)
+{
+    const struct pl_attempt_share *share = attempt->shares;
+    struct pl_fields in = { .rest = pl_buf_view(&attempt->claims) };
+    struct pl_claim_change change;
+    struct pl_buf own = { 0 };
+    int rc;
+
+    while (pl_claim_change_take(&in, &change)) {
+        while (!share->is_of_claims || share->partition != pl_claim_change_partition(&change))
+            share++;
+        if (share->part == prepare->part)
+            pl_claim_change_put(&own, &change);
+    }
+    prepare->purpose = PL_PREPARE_CLAIMS;
+    prepare->holds_nothing = false;
+    prepare->claims = pl_buf_view(&own);
+    rc = pl_buf_status(&own);
+    if (rc == 0)
+        pl_prepare_message_write(prepare, out);
+    pl_buf_deinit(&own);
     return rc;
 }
 
@@ -249,7 +353,8 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, cons
         prepare.purpose = attempt->reserves ? PL_PREPARE_RESERVATION : PL_PREPARE_FUNCTION;
         prepare.commit.seed = op->plan.commit->seed;
     }
-    rc = write_prepare(attempt, &prepare, op, &rpcs->message);
+    rc = attempt->parts[part].is_of_claims ? write_claims(attempt, &prepare, &rpcs->message)
+                                           : write_prepare(attempt, &prepare, op, &rpcs->message);
     if (rc == 0 && rpcs->message.len > PL_JOURNAL_PAYLOAD_MAX)
         rc = pl_operation_refuse(op, PL_ELIMIT,
                                  "the transaction's expressions are too large: change fewer items");
@@ -302,6 +407,8 @@ int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
         attempt->first = 0;
         first = NULL;
     }
+    if (attempt->claims.len > 0 && !attempt->is_in_second_round && pl_attempt_is_prepared(attempt))
+        rc = plan_second_round(attempt, rpcs, turn);
     for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++) {
         const struct pl_attempt_part *at = &attempt->parts[part];
         bool is_repeat = again && at->state == PL_PART_SENT;
@@ -328,8 +435,8 @@ static int read_replies(const struct pl_attempt *attempt, const struct pl_prepar
         rc = pl_wire_read_reply(prepared->reply, NULL, &part, NULL);
     op->arena = part.arena;
     for (uint32_t i = 0, taken = 0; rc == 0 && i < child_count(attempt, op); i++)
-        if (is_in_part(attempt, op->children[i].plan.partition, prepared->part))
-            op->children[i].reply = part.children[taken++].reply;
+        if (is_in_part(attempt, child_at(op, i)->plan.partition, prepared->part))
+            child_at(op, i)->reply = part.children[taken++].reply;
     free(part.children);
     *why = part.reply.why;
     if (rc != 0)
@@ -339,12 +446,64 @@ static int read_replies(const struct pl_attempt *attempt, const struct pl_prepar
     return part.reply.rc;
 }
 
+/* A participant knows a writer only by its position in the part. */
+static int gather_claims(struct pl_attempt *attempt, const struct pl_prepared *prepared,
+                         const struct pl_operation *op)
+{
+    uint32_t count = 0,
+             *positions = calloc(1 + attempt->parts[prepared->part].child_count, sizeof *positions);
+    struct pl_fields in = { .rest = prepared->claims };
+    struct pl_claim_change change;
+
+    if (positions == NULL)
+        return PL_ENOMEM;
+    for (uint32_t i = 0; i < child_count(attempt, op); i++)
+        if (is_in_part(attempt, child_at(op, i)->plan.partition, prepared->part))
+            positions[count++] = i;
+    while (pl_claim_change_take(&in, &change)) {
+        pl_fields_require(&in, change.writer < count);
+        change.writer = positions[MIN(change.writer, count)];
+        pl_claim_change_put(&attempt->claims, &change);
+    }
+    free(positions);
+    return in.failed ? PL_EIO : pl_buf_status(&attempt->claims);
+}
+
+static int refuse_duplicates(const struct pl_attempt *attempt, struct pl_bytes refused,
+                             struct pl_operation *op)
+{
+    struct pl_fields in = { .rest = refused };
+    struct pl_claim_change change;
+
+    while (pl_claim_change_take(&in, &change)) {
+        if (change.writer >= child_count(attempt, op))
+            return PL_EIO;
+        pl_claims_refuse(child_at(op, change.writer), &change, &(struct pl_reason){ 0 });
+    }
+    return PL_ECANCELLED;
+}
+
+/* Returns the part's failure, which the reply gives as `rc`. */
+static int take_claims(struct pl_attempt *attempt, const struct pl_prepared *prepared,
+                       struct pl_operation *op, int rc)
+{
+    bool is_of_claims = attempt->parts[prepared->part].is_of_claims;
+
+    if (rc == 0 && is_of_claims != pl_prepare_is_of_claims(prepared->prepare))
+        return PL_EIO;
+    if (prepared->claims.len == 0)
+        return rc;
+    if (is_of_claims)
+        return rc == PL_EREJECTED ? refuse_duplicates(attempt, prepared->claims, op) : PL_EIO;
+    return rc != 0 ? rc : gather_claims(attempt, prepared, op);
+}
+
 /* A cancellation lists all children, so any other failure goes before it. A conflict makes all else meaningless. */
 void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared *prepared,
                             struct pl_operation *op)
 {
     struct pl_reason *why;
-    int rc = read_replies(attempt, prepared, op, &why);
+    int rc = take_claims(attempt, prepared, op, read_replies(attempt, prepared, op, &why));
 
     PL_ASSERT(attempt->parts[prepared->part].state == PL_PART_SENT);
     attempt->parts[prepared->part].state = PL_PART_ANSWERED;
@@ -355,7 +514,8 @@ void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared
             attempt->shares[i].prepare = prepared->prepare;
     if (rc != 0 && (attempt->failure == 0 || attempt->failure == PL_ECANCELLED || rc == PL_ECONFLICT)) {
         attempt->failure = rc;
-        op->reply.why = why;
+        if (rc != PL_ECANCELLED || !pl_is_single_write(op)) /* that has its own refusal */
+            op->reply.why = why;
     }
 }
 
@@ -442,6 +602,7 @@ int pl_attempt_restore(struct pl_attempt *attempt, const struct pl_commit_record
 
         share->partition = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
         share->prepare = pl_lock_id_take(&in);
+        share->is_of_claims = pl_prepare_is_of_claims(share->prepare);
     }
     return in.failed ? PL_ECORRUPT : 0;
 }

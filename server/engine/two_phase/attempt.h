@@ -9,10 +9,14 @@
 /**
  * One attempt of a transaction (coordinator.h): which groups it asks for what, and what they have answered. A *share* is what
  * it needs of one partition, and a *part* is what it asks of one group. Only coordinator.c uses this.
+ *
+ * If the answers report changes of claims (engine/execute/claims.h), a second round adds shares and parts for those. So a
+ * partition can have two shares, and a group two parts.
  */
 struct pl_attempt_share {
     uint16_t partition, part;
     bool is_resolved;
+    bool is_of_claims;
     struct pl_lock_id prepare; /* zeroes: it is not locked */
 };
 
@@ -20,7 +24,8 @@ struct pl_attempt_part {
     uint16_t group;
     enum { PL_PART_UNSENT, PL_PART_SENT, PL_PART_ANSWERED } state;
     uint32_t child_count;
-    bool is_large;       /* so it is sent only once, and its repeats are probes (messages.h) */
+    bool is_large; /* so it is sent only once, and its repeats are probes (messages.h) */
+    bool is_of_claims;
     bool only_validates; /* see struct pl_prepare_message */
 };
 
@@ -48,6 +53,8 @@ struct pl_attempt {
     uint64_t catalog_version;
 
     /* From the answers. */
+    struct pl_buf claims;    /* their changes, whose writers are positions among the operation's children */
+    bool is_in_second_round; /* then `claims` are summed */
     int failure;
     bool out_of_time;
     uint64_t time_ms;
@@ -67,7 +74,8 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
 
 /**
  * Send the prepares that may be sent now, and with `again` also those without an answer. After an attempt has died, the next
- * asks only that group at first. It holds nothing then, so it may wait there for its turn. PL_EMOVED: a silent group does not
+ * asks only that group at first. It holds nothing then, so it may wait there for its turn. When all items are locked, this begins
+ * the second round. PL_EMOVED: a silent group does not
  * own its part any more. PL_ELIMIT, PL_ENOMEM.
  */
 int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
@@ -82,12 +90,12 @@ bool pl_attempt_is_answered(const struct pl_attempt *attempt);
 /** True if it may commit: every share is prepared, and no part has failed. */
 bool pl_attempt_is_prepared(const struct pl_attempt *attempt);
 
-/** Does it write? With `only_stored`, items that are locked in memory do not count. */
+/** Does it write? With `only_stored`, items and claims that are locked in memory do not count. */
 bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored);
 
 static inline bool pl_attempt_share_is_in_memory(const struct pl_attempt_share *share)
 {
-    return share->prepare.retry == PL_PREPARE_IN_MEMORY;
+    return (share->prepare.retry & PL_PREPARE_IN_MEMORY) != 0;
 }
 
 /**
@@ -102,8 +110,12 @@ void pl_attempt_release(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, u
 /** The same, at once. */
 void pl_attempt_abort(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs);
 
-/** NULL: it has none in that partition. */
+/** Its share of the first round. NULL: it has none in that partition. */
 struct pl_attempt_share *pl_attempt_share(const struct pl_attempt *attempt, uint16_t partition);
+
+/** The same for the partition and the round that a message names. */
+struct pl_attempt_share *pl_attempt_share_of(const struct pl_attempt *attempt,
+                                             const struct pl_resolution *resolution);
 
 /** Append the effect that stores its COMMIT record. */
 void pl_attempt_put_record(const struct pl_attempt *attempt, uint64_t token_hash, struct pl_buf *change);

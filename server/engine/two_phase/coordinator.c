@@ -212,6 +212,7 @@ static void fail(struct pl_coordinator *c, struct transaction *t, int rc)
 {
     abort_transaction(c, t);
     t->op->reply.rc = rc;
+    t->op->reply.has_item = false;
     if (rc != PL_ECLOSED)
         t->op->reply.why = NULL;
     for (uint32_t i = 0; i < t->op->child_count; i++)
@@ -321,6 +322,7 @@ static void release_unresolved(struct pl_coordinator *c, struct transaction *t)
 
     if (t->op->reply.rc == 0 && !only_reads && !is_from_trigger(t->op))
         t->op->reply.rc = report_unresolved(t->op);
+    t->op->reply.has_item = t->op->reply.has_item && t->op->reply.rc == 0;
     release(c, t);
 }
 
@@ -340,7 +342,7 @@ static void hear_resolved(struct pl_coordinator *c, const struct pl_leader_turn 
 {
     struct transaction *t = find(c, resolved->attempt);
     struct pl_attempt_share *share =
-        t == NULL || t->state != RESOLVING ? NULL : pl_attempt_share(&t->attempt, resolved->partition);
+        t == NULL || t->state != RESOLVING ? NULL : pl_attempt_share_of(&t->attempt, resolved);
     uint64_t period_ns = DELETE_MS * PL_MS_NS;
 
     if (share == NULL || share->is_resolved)
@@ -385,8 +387,7 @@ static void hear_inquiry(struct pl_coordinator *c, const struct pl_leader_turn *
                          struct pl_resolution *inquiry)
 {
     const struct transaction *t = find(c, inquiry->attempt);
-    const struct pl_attempt_share *share =
-        t == NULL ? NULL : pl_attempt_share(&t->attempt, inquiry->partition);
+    const struct pl_attempt_share *share = t == NULL ? NULL : pl_attempt_share_of(&t->attempt, inquiry);
 
     if (!pl_writer_owns(&turn->writer, inquiry->coordinator) || inquiry->prepare.term == 0 ||
         (t != NULL && t->state < RESOLVING))
@@ -604,10 +605,13 @@ static void hear_death(struct pl_coordinator *c, const struct pl_leader_turn *tu
                        uint16_t part)
 {
     for (uint32_t i = 0; i < t->attempt.share_count; i++)
-        if (t->attempt.shares[i].part == part)
+        if (t->attempt.shares[i].part == part && !t->attempt.is_in_second_round)
             t->attempt.first = 1U + t->attempt.shares[i].partition;
-    end_reservation(c, t); /* the older request may be waiting for it */
-    rest(c, t, turn->now_ns);
+    end_reservation(c, t);             /* the older request may be waiting for it */
+    if (t->attempt.is_in_second_round) /* the next attempt cannot begin with the claims, and wait there */
+        pause_before_retry(c, t, turn->now_ns);
+    else
+        rest(c, t, turn->now_ns);
 }
 
 static void hear_prepared(struct pl_coordinator *c, const struct pl_leader_turn *turn,

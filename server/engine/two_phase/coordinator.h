@@ -13,6 +13,9 @@
  *       ▴                               │
  *       └───────── abort ◂──────────────┘ an older request is in the way, or a partition has moved
  *
+ * If the writes change claims (engine/execute/claims.h), a second round of PREPARE locks those before the commit. A single write
+ * may become a transaction for that.
+ *
  * The own group is a participant too (participant.h). With PL_FEATURE_RING_TRANSACTIONS it keeps its locks in memory, and its
  * writes are in the change that commits. If other groups are only read, there is then no COMMIT record.
  *
@@ -54,7 +57,7 @@ struct pl_priority pl_coordinator_next_priority(struct pl_coordinator *c, const 
 bool pl_coordinator_has_token(const struct pl_coordinator *c, const struct pl_operation *op);
 
 /**
- * Take a prepared transaction whose partition the group owns. If it has not committed after 3 s, it fails with PL_ECLOSED.
+ * Take a prepared transaction or single write whose partition the group owns. If it has not committed after 3 s, it fails with PL_ECLOSED.
  * If it has, but its resolves are not confirmed in time, it fails with PL_EUNSURE. PL_ENOMEM, PL_EOVERLOAD: it is not taken.
  */
 int pl_coordinator_begin(struct pl_coordinator *c, struct pl_leader_turn *turn, struct pl_operation *op);

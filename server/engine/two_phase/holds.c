@@ -29,11 +29,12 @@ static size_t bucket_of(struct pl_lock_id attempt)
     return (attempt.counter + attempt.group * UINT64_C(101)) % PL_HOLD_BUCKETS;
 }
 
-bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt)
+bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt, bool of_claims)
 {
     const struct pl_hold *hold = holds->buckets[bucket_of(attempt)];
 
-    while (hold != NULL && !pl_lock_id_equal(hold->attempt, attempt))
+    while (hold != NULL &&
+           (!pl_lock_id_equal(hold->attempt, attempt) || pl_prepare_is_of_claims(hold->prepare) != of_claims))
         hold = hold->next;
     return hold != NULL;
 }
@@ -212,7 +213,7 @@ static bool has_puts(struct pl_bytes intents)
     struct pl_intent intent;
 
     while (pl_intent_take(&in, &intent))
-        if (intent.has_item)
+        if (intent.is_claim ? intent.claim.added > 0 : intent.has_item)
             return true;
     return false;
 }

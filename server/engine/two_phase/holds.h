@@ -55,7 +55,8 @@ void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch);
 /** Forget all, at once. */
 void pl_holds_clear(struct pl_holds *holds);
 
-bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt);
+/** True if the attempt has locks here from its second round, or else from its first. */
+bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt, bool of_claims);
 
 /** Whether a lock that has kept a request waiting has been held for PL_CROSS_GROUP_WAIT_MS. It looks at every hold. */
 bool pl_holds_are_stalled(const struct pl_holds *holds, const struct pl_leader_turn *turn);

@@ -62,6 +62,10 @@ void pl_prepare_message_write(const struct pl_prepare_message *prepare, struct p
     size_t begun;
 
     write_head(prepare, out);
+    if (prepare->purpose == PL_PREPARE_CLAIMS) {
+        pl_fields_put_sized(out, prepare->claims);
+        return;
+    }
     pl_fields_put_sized(out, prepare->commit.reads);
     begun = pl_fields_begin_sized(out);
     pl_wire_write_request(op, out);
@@ -104,6 +108,29 @@ static bool is_read_set(struct pl_bytes entries)
     return entries.len == 0;
 }
 
+/* A claim is locked by the hash in its key, so that must belong to the key's partition. */
+static bool are_claims(struct pl_bytes list, uint32_t partition_count)
+{
+    struct pl_fields in = { .rest = list };
+    struct pl_claim_change change;
+
+    while (pl_claim_change_take(&in, &change)) {
+        uint64_t hash = pl_lock_key_of(&(struct pl_place){ .key = change.key }, PL_LOCK_WRITE).pk_hash;
+
+        pl_fields_require(&in, pl_key_partition(hash, partition_count) == pl_claim_change_partition(&change));
+    }
+    return !in.failed;
+}
+
+static int read_claims(struct pl_fields *in, uint32_t partition_count, struct pl_prepare_message *out)
+{
+    out->op.name = PL_OP_TRANSACT_WRITE;
+    out->claims = pl_arena_copy(&out->op.arena, pl_fields_take_sized(in));
+    if (out->claims.data == NULL)
+        return PL_ENOMEM;
+    return out->claims.len > 0 && are_claims(out->claims, partition_count) ? 0 : PL_ESYNTAX;
+}
+
 static int read_request(struct pl_fields *in, const struct pl_tables *tables, uint32_t partition_count,
                         struct pl_prepare_message *out)
 {
@@ -138,18 +165,22 @@ int pl_prepare_message_read(struct pl_bytes body, const struct pl_tables *tables
     out->priority = pl_priority_take(&in);
     out->coordinator = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
     out->catalog_version = pl_fields_take_u64(&in);
-    out->purpose = (enum pl_prepare_purpose)pl_fields_take(&in, 1, PL_PREPARE_RESERVATION);
+    out->purpose = (enum pl_prepare_purpose)pl_fields_take(&in, 1, PL_PREPARE_CLAIMS);
     flags = pl_fields_take(&in, 1, HOLDS_NOTHING | ONLY_VALIDATES);
     out->holds_nothing = (flags & HOLDS_NOTHING) != 0;
     out->only_validates = (flags & ONLY_VALIDATES) != 0;
     out->commit.seed = pl_fields_take_u64(&in);
     if (in.failed)
         return PL_ESYNTAX;
-    return out->catalog_version == tables->catalog_version ? read_request(&in, tables, partition_count, out)
-                                                           : PL_EMOVED;
+    if (out->catalog_version != tables->catalog_version)
+        return PL_EMOVED;
+    return out->purpose == PL_PREPARE_CLAIMS ? read_claims(&in, partition_count, out)
+                                             : read_request(&in, tables, partition_count, out);
 }
 
 /* ---- the others --------------------------------------------------------------------------------------- */
+
+enum { OUT_OF_TIME = 1, HAS_CLAIMS = 2 };
 
 void pl_prepared_write(const struct pl_prepared *prepared, struct pl_buf *out)
 {
@@ -158,23 +189,29 @@ void pl_prepared_write(const struct pl_prepared *prepared, struct pl_buf *out)
     pl_fields_put(out, prepared->result, 1);
     pl_fields_put(out, prepared->partition, 2);
     pl_lock_id_put(out, prepared->prepare);
-    pl_fields_put(out, prepared->out_of_time, 1);
+    pl_fields_put(out,
+                  (prepared->out_of_time ? OUT_OF_TIME : 0) | (prepared->claims.len > 0 ? HAS_CLAIMS : 0), 1);
     pl_fields_put(out, prepared->time_ms, 8);
+    if (prepared->claims.len > 0)
+        pl_fields_put_sized(out, prepared->claims);
 }
 
 bool pl_prepared_read(struct pl_bytes body, uint32_t partition_count, struct pl_prepared *out)
 {
     struct pl_fields in = { .rest = body };
+    uint64_t marks;
 
     out->attempt = pl_lock_id_take(&in);
     out->part = pl_fields_take_u16(&in);
     out->result = (enum pl_prepare_result)pl_fields_take(&in, 1, PL_PREPARED_RETRY);
     out->partition = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
     out->prepare = pl_lock_id_take(&in);
-    out->out_of_time = pl_fields_take_bool(&in);
+    marks = pl_fields_take(&in, 1, OUT_OF_TIME | HAS_CLAIMS);
+    out->out_of_time = (marks & OUT_OF_TIME) != 0;
     out->time_ms = pl_fields_take_u64(&in);
+    out->claims = (marks & HAS_CLAIMS) != 0 ? pl_fields_take_sized(&in) : pl_str("");
     out->reply = in.rest;
-    return !in.failed;
+    return !in.failed && are_claims(out->claims, partition_count);
 }
 
 void pl_resolution_send(struct pl_rpc_queue *rpcs, uint16_t group, enum pl_group_message_kind kind,
@@ -192,6 +229,8 @@ void pl_resolution_send(struct pl_rpc_queue *rpcs, uint16_t group, enum pl_group
         pl_fields_put(out, kind == PL_MESSAGE_RESOLVE ? resolution->commits : resolution->is_owner, 1);
     if (kind == PL_MESSAGE_RESOLVE && resolution->commits && resolution->time_ms != 0)
         pl_fields_put(out, resolution->time_ms, 8);
+    if (kind == PL_MESSAGE_RESOLVED && pl_prepare_is_of_claims(resolution->prepare))
+        pl_fields_put(out, 1, 1);
     pl_rpc_queue_send(rpcs, group, kind, batch);
 }
 
@@ -208,6 +247,8 @@ bool pl_resolution_read(struct pl_bytes body, enum pl_group_message_kind kind, u
         out->coordinator = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
     else
         *(kind == PL_MESSAGE_RESOLVE ? &out->commits : &out->is_owner) = pl_fields_take_bool(&in);
+    if (kind == PL_MESSAGE_RESOLVED && pl_fields_remain(&in) && pl_fields_take_bool(&in))
+        out->prepare.retry = PL_PREPARE_OF_CLAIMS;
     if (out->commits && pl_fields_remain(&in))
         out->time_ms = pl_fields_take_u64(&in);
     return !in.failed;

@@ -11,18 +11,22 @@
  *
  *     PREPARE    attempt ▸ part u16 ▸ priority ▸ coordinator u16 ▸ catalog version u64 ▸ purpose u8 ▸ flags u8 ▸ seed u64 ▸
  *                read set ▸ request (model/wire.h) ▸ for each child: is final u8 ▸ pk ▸ tail
- *     PREPARED   attempt ▸ part u16 ▸ result u8 ▸ partition u16 ▸ prepare id ▸ out of time u8 ▸ time u64 ▸ reply (model/wire.h)
+ *                or, in the second round, after the seed: changes of claims (engine/records/claim.h)
+ *     PREPARED   attempt ▸ part u16 ▸ result u8 ▸ partition u16 ▸ prepare id ▸ marks u8 ▸ time u64 ▸ with the mark 2: changes of claims ▸
+ *                reply (model/wire.h)
  *     RESOLVE    attempt ▸ partition u16 ▸ prepare id ▸ commits u8 ▸ if it does: time u64, which older releases omit and ignore
- *     RESOLVED   attempt ▸ partition u16 ▸ is owner u8
+ *     RESOLVED   attempt ▸ partition u16 ▸ is owner u8 ▸ in the second round: 1 u8
  *     INQUIRE    attempt ▸ partition u16 ▸ prepare id ▸ coordinator u16
  *
  * The flags are 1 for `holds_nothing` and 2 for `only_validates`.
- * Read set, request, pk and tail follow their length u32. Writers append. Readers fail on what is malformed.
+ * The mark 1 means `out_of_time`. Read set, request, pk, tail and changes of claims follow their length u32.
+ * Writers append. Readers fail on what is malformed.
  */
 enum pl_prepare_purpose {
     PL_PREPARE_TRANSACTION, /* of a client */
     PL_PREPARE_FUNCTION,    /* the commit of a function transaction */
     PL_PREPARE_RESERVATION, /* of a read set */
+    PL_PREPARE_CLAIMS,      /* the second round (engine/execute/claims.h). It needs PL_FEATURE_RELEASE_7 */
 };
 
 struct pl_prepare_message {
@@ -37,6 +41,7 @@ struct pl_prepare_message {
         only_validates; /* wait for write locks and evaluate, but take no locks. It needs PL_FEATURE_RING_TRANSACTIONS */
     struct pl_commit commit; /* only the read set and its seed */
     struct pl_operation op;  /* a TRANSACT_GET or TRANSACT_WRITE of the participant's children */
+    struct pl_bytes claims;  /* of the second round, whose `op` has no children */
 };
 
 /** The children are prepared. They may be shallow copies, and only what an evaluation needs is sent. */
@@ -66,8 +71,16 @@ enum pl_prepare_result {
     PL_PREPARED_RETRY,   /* the catalogs differ, or the first answer was lost */
 };
 
-/** The `retry` of a prepare id whose locks are only in the memory of the coordinator's own leader. Other prepares have 0. */
-enum { PL_PREPARE_IN_MEMORY = 1 };
+/** The bits in the `retry` of a prepare id. */
+enum {
+    PL_PREPARE_IN_MEMORY = 1, /* its locks are only in the memory of the coordinator's own leader */
+    PL_PREPARE_OF_CLAIMS = 2, /* of the second round. One partition can be in both rounds */
+};
+
+static inline bool pl_prepare_is_of_claims(struct pl_lock_id prepare)
+{
+    return (prepare.retry & PL_PREPARE_OF_CLAIMS) != 0;
+}
 
 struct pl_prepared {
     struct pl_lock_id attempt;
@@ -77,6 +90,8 @@ struct pl_prepared {
     struct pl_lock_id prepare;
     bool out_of_time; /* see struct pl_transact */
     uint64_t time_ms;
+    struct pl_bytes
+        claims; /* a view: the changes that the writes yield, or those that the second round refuses */
     struct pl_bytes reply; /* a view. The writer's caller appends it */
 };
 
@@ -86,8 +101,8 @@ bool pl_prepared_read(struct pl_bytes body, uint32_t partition_count, struct pl_
 /** RESOLVE, RESOLVED or INQUIRE. A RESOLVE that aborts and has no prepare id ends all that a group has of the attempt. */
 struct pl_resolution {
     struct pl_lock_id attempt;
-    uint16_t partition; /* of the locks */
-    struct pl_lock_id prepare;
+    uint16_t partition;        /* of the locks */
+    struct pl_lock_id prepare; /* a RESOLVED has only its round */
     bool commits, is_owner;
     uint16_t coordinator;
     uint64_t time_ms; /* of the commit; 0: unknown */

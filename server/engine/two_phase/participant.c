@@ -3,6 +3,7 @@
 
 #include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
+#include "engine/execute/claims.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/shared_lock.h"
 #include "engine/records/history.h"
@@ -46,7 +47,7 @@ struct pl_participant {
     struct reader *readers;
     uint64_t waits, prepares, shared_adds;
     uint64_t look_ns;
-    struct pl_buf keys, intents, change, pieces, record_intents; /* scratch */
+    struct pl_buf keys, intents, change, pieces, record_intents, refused; /* scratch */
     struct pl_holds holds;
 };
 
@@ -211,6 +212,21 @@ static struct pl_lock_request *request_of(struct pl_participant *participant, co
     return pl_lock_request_new(pl_buf_view(&participant->keys), priority);
 }
 
+/* NULL: no memory. */
+static struct pl_lock_request *request_of_prepare(struct pl_participant *participant,
+                                                  const struct pl_prepare_message *prepare)
+{
+    if (prepare->purpose != PL_PREPARE_CLAIMS)
+        return request_of(participant, &prepare->op,
+                          prepare->purpose == PL_PREPARE_RESERVATION ? PL_LOCK_RESERVE : PL_LOCK_READ,
+                          prepare->priority);
+    pl_buf_clear(&participant->keys);
+    pl_claims_put_lock_keys(prepare->claims, &participant->keys);
+    if (pl_buf_status(&participant->keys) != 0)
+        return NULL;
+    return pl_lock_request_new(pl_buf_view(&participant->keys), prepare->priority);
+}
+
 int pl_participant_admit(struct pl_participant *participant, const struct pl_leader_turn *turn,
                          struct pl_operation *op, struct pl_priority priority)
 {
@@ -258,7 +274,7 @@ static void answer(struct pl_participant *participant, const struct pl_leader_tu
     pl_prepared_write(&prepared, &rpcs->message);
     if (was_evaluated)
         pl_wire_write_reply(&waiter->prepare->op, &rpcs->message);
-    if (prepared.prepare.retry == PL_PREPARE_IN_MEMORY) {
+    if ((prepared.prepare.retry & PL_PREPARE_IN_MEMORY) != 0) {
         pl_rpc_queue_send(rpcs, waiter->from, PL_MESSAGE_PREPARED,
                           0); /* the commit follows in the same log */
         return;
@@ -287,6 +303,16 @@ static bool deletes_into_history(const struct pl_operation *op)
     return false;
 }
 
+static int evaluate_claims(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                           struct pl_bytes claims)
+{
+    int rc;
+
+    pl_buf_clear(&participant->refused);
+    rc = pl_claims_prepare(turn->writer.view, claims, &participant->intents, &participant->refused);
+    return rc == 0 && pl_claims_grow(claims) ? turn->space_error : rc;
+}
+
 static int evaluate(struct pl_participant *participant, struct pl_leader_turn *turn,
                     struct pl_prepare_message *prepare)
 {
@@ -297,6 +323,8 @@ static int evaluate(struct pl_participant *participant, struct pl_leader_turn *t
     pl_buf_clear(&participant->intents);
     if (prepare->purpose == PL_PREPARE_RESERVATION)
         return 0;
+    if (prepare->purpose == PL_PREPARE_CLAIMS)
+        return evaluate_claims(participant, turn, prepare->claims);
     if ((writer->catalog->features & PL_FEATURE_MIGRATIONS) != 0 && op->name != PL_OP_TRANSACT_GET) {
         rc = pl_migrate_for_transaction(writer, writer->catalog->tables, op, op->children, op->child_count,
                                         prepare->commit.reads);
@@ -315,7 +343,22 @@ static int evaluate(struct pl_participant *participant, struct pl_leader_turn *t
              ? pl_transact_get(writer->evaluator, op)
              : pl_transact_write(participant->options.transact, writer->evaluator, op, writer->script);
     writer->evaluator->intents = NULL;
+    if (rc == 0 && op->name != PL_OP_TRANSACT_GET &&
+        participant->options.transact->claims.len > LOCK_BYTES_MAX)
+        return pl_operation_refuse(
+            op, PL_ELIMIT, "the transaction changes more than %d MB of unique values: change fewer items",
+            LOCK_BYTES_MAX >> 20);
     return rc;
+}
+
+/* The changes of claims for the answer to a prepare whose evaluation has returned `rc`. */
+static struct pl_bytes claims_to_report(const struct pl_participant *participant,
+                                        const struct pl_prepare_message *prepare, int rc)
+{
+    if (prepare->purpose == PL_PREPARE_CLAIMS)
+        return rc == PL_EREJECTED ? pl_buf_view(&participant->refused) : pl_str("");
+    return rc == 0 && participant->intents.len > 0 ? pl_buf_view(&participant->options.transact->claims)
+                                                   : pl_str("");
 }
 
 static uint16_t partition_of(const struct pl_leader_turn *turn, const struct pl_lock *lock)
@@ -390,7 +433,8 @@ static int put_records(struct pl_participant *participant, struct pl_lock_record
 static bool may_lock_in_memory(const struct pl_participant *participant, const struct pl_leader_turn *turn,
                                const struct pl_prepare_message *prepare)
 {
-    size_t effects_len = participant->intents.len > 0 ? participant->options.transact->change.len : 0;
+    bool has_writes = participant->intents.len > 0 && prepare->purpose != PL_PREPARE_CLAIMS;
+    size_t effects_len = has_writes ? participant->options.transact->change.len : 0;
 
     return prepare->attempt.group == participant->options.rpcs->group &&
            prepare->attempt.term == turn->term &&
@@ -415,7 +459,7 @@ static int store_locks(struct pl_participant *participant, struct pl_leader_turn
     pl_buf_clear(change);
     if (sort_pieces(participant, turn, waiter->request) != 0 || put_records(participant, record) != 0)
         return PL_ENOMEM;
-    if (prepare->purpose == PL_PREPARE_RESERVATION || id.retry == PL_PREPARE_IN_MEMORY)
+    if (prepare->purpose == PL_PREPARE_RESERVATION || (id.retry & PL_PREPARE_IN_MEMORY) != 0)
         return pl_holds_reserve(&participant->holds, turn, pl_buf_view(change));
     if (change->len > LOCK_BYTES_MAX)
         return pl_operation_refuse(
@@ -423,7 +467,8 @@ static int store_locks(struct pl_participant *participant, struct pl_leader_turn
             "the transaction writes more than %d MB of items in one group: change fewer items",
             LOCK_BYTES_MAX >> 20);
     return pl_holds_append(&participant->holds, turn, pl_buf_view(change),
-                           grows(&prepare->op) || deletes_into_history(&prepare->op));
+                           grows(&prepare->op) || deletes_into_history(&prepare->op) ||
+                               pl_claims_grow(prepare->claims));
 }
 
 /* While it waited, a partition may have left, or the catalog changed. */
@@ -457,6 +502,8 @@ static void run_prepare(struct pl_participant *participant, struct pl_leader_tur
     prepared.out_of_time = rc == PL_ECANCELLED && participant->options.transact->out_of_time;
     if ((rc == 0 || rc == PL_ECANCELLED) && may_lock_in_memory(participant, turn, waiter->prepare))
         prepared.prepare.retry = PL_PREPARE_IN_MEMORY;
+    if (waiter->prepare->purpose == PL_PREPARE_CLAIMS)
+        prepared.prepare.retry |= PL_PREPARE_OF_CLAIMS;
     if (rc == PL_ECANCELLED) {
         /* The reasons of all groups must be of one moment, so its items stay locked until the abort. */
         pl_buf_clear(&participant->intents);
@@ -464,6 +511,7 @@ static void run_prepare(struct pl_participant *participant, struct pl_leader_tur
     }
     op->reply.rc = rc != 0 ? rc : store_locks(participant, turn, waiter, prepared.prepare);
     prepared.result = op->reply.rc == 0 ? PL_PREPARED_LOCKED : PL_PREPARED_REFUSED;
+    prepared.claims = claims_to_report(participant, waiter->prepare, op->reply.rc);
     participant->shared_adds += op->reply.rc == 0 ? waiter->shared_count : 0;
     answer(participant, turn, waiter, prepared);
     if (participant->change.capacity > LOCK_BYTES_MAX / 16) {
@@ -490,13 +538,12 @@ static bool begin_prepare(struct pl_participant *participant, struct pl_leader_t
     enum pl_lock_verdict verdict;
 
     waiter->shared_count = choose_shared(participant, turn, &prepare->op);
-    waiter->request = request_of(participant, &prepare->op,
-                                 prepare->purpose == PL_PREPARE_RESERVATION ? PL_LOCK_RESERVE : PL_LOCK_READ,
-                                 prepare->priority);
+    waiter->request = request_of_prepare(participant, prepare);
     if (waiter->request == NULL || answer_if_stale(participant, turn, waiter))
         return false;
     waiter->request->holds_nothing = prepare->holds_nothing;
     waiter->request->is_prepare = true;
+    waiter->request->passes_own_reads = prepare->purpose == PL_PREPARE_CLAIMS;
     verdict = pl_lock_table_check(participant->options.locks, waiter->request);
     if (verdict == PL_LOCK_FREE && !turn->is_blocked) {
         run_prepare(participant, turn, waiter);
@@ -527,7 +574,8 @@ static void hear_prepare(struct pl_participant *participant, struct pl_leader_tu
     rc = pl_prepare_message_read(body, turn->writer.catalog->tables, turn->writer.partition_count,
                                  waiter->prepare);
     is_new = (rc == 0 || rc == PL_EMOVED) && *find_prepare(participant, waiter->prepare->attempt) == NULL;
-    if (is_new && (rc == PL_EMOVED || pl_holds_has(&participant->holds, waiter->prepare->attempt)))
+    if (is_new && (rc == PL_EMOVED || pl_holds_has(&participant->holds, waiter->prepare->attempt,
+                                                   waiter->prepare->purpose == PL_PREPARE_CLAIMS)))
         answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_RETRY });
     else if (is_new && begin_prepare(participant, turn, waiter))
         return;
@@ -740,6 +788,7 @@ void pl_participant_free(struct pl_participant *participant)
     pl_buf_deinit(&participant->intents);
     pl_buf_deinit(&participant->change);
     pl_buf_deinit(&participant->pieces);
+    pl_buf_deinit(&participant->refused);
     pl_buf_deinit(&participant->record_intents);
     free(participant);
 }
