@@ -111,6 +111,31 @@ int pl_claims_store(struct pl_evaluator *evaluator, struct pl_buf *list, struct 
     return rc != 0 ? rc : refusal;
 }
 
+/* A migration runs inside other requests, so it can neither wait for another group nor fail on a duplicate there. */
+static int refuse_migration(struct pl_evaluator *evaluator, const struct pl_table *table)
+{
+    struct pl_fields in = { .rest = pl_buf_view(&evaluator->claims) };
+    struct pl_claim_change change;
+    const struct pl_index *index =
+        pl_claim_change_take(&in, &change) ? pl_claim_change_index(&change, table) : NULL;
+
+    if (index == NULL)
+        return PL_ECORRUPT;
+    return pl_reason_set(&evaluator->why, PL_EREJECTED,
+                         "a migration cannot change an item's value in the unique index %.*s: use a job",
+                         NAME(index->name));
+}
+
+int pl_claims_end_write(struct pl_evaluator *evaluator, struct pl_operation *write,
+                        const struct pl_table *table)
+{
+    if (pl_actor_is_migration(write->asked.actor))
+        return refuse_migration(evaluator, table);
+    return evaluator->defers_unique
+               ? 0
+               : pl_claims_store(evaluator, &evaluator->claims, write, &evaluator->change);
+}
+
 /* ---- the second round --------------------------------------------------------------------------------- */
 
 void pl_claims_put_lock_keys(struct pl_bytes list, struct pl_buf *keys)

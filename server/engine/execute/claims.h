@@ -28,6 +28,10 @@ static inline bool pl_claims_is_duplicate(const struct pl_claim_change *change, 
 int pl_claims_store(struct pl_evaluator *evaluator, struct pl_buf *list, struct pl_operation *writes,
                     struct pl_buf *effects);
 
+/** The same for `evaluator->claims` of one write, unless its transaction does that. PL_EREJECTED also if it is a migration's. */
+int pl_claims_end_write(struct pl_evaluator *evaluator, struct pl_operation *write,
+                        const struct pl_table *table);
+
 /** Make the refusal of `change` the reply of `write`, unless that has failed already. `why` receives it too. Returns PL_EREJECTED. */
 int pl_claims_refuse(struct pl_operation *write, const struct pl_claim_change *change, struct pl_reason *why);
 

@@ -355,29 +355,6 @@ static int check_unique(struct write *w)
         &(struct pl_unique_write){ w->op, w->table, w->script, pl_buf_view(&e->change) }, &e->why);
 }
 
-/* A migration runs inside other requests, so it can neither wait for another group nor fail on a duplicate there. */
-static int refuse_migration(struct write *w)
-{
-    struct pl_claim_change change;
-    const struct pl_index *index;
-
-    if (!pl_claim_change_take(&(struct pl_fields){ .rest = pl_buf_view(&w->evaluator->claims) }, &change))
-        return PL_ECORRUPT;
-    index = pl_claim_change_index(&change, w->table);
-    return pl_reason_set(&w->evaluator->why, PL_EREJECTED,
-                         "a migration cannot change an item's value in the unique index %.*s: use a job",
-                         (int)index->name.len, index->name.data);
-}
-
-static int store_claims(struct write *w)
-{
-    struct pl_evaluator *e = w->evaluator;
-
-    if (pl_actor_is_migration(w->op->asked.actor))
-        return refuse_migration(w);
-    return e->defers_unique ? 0 : pl_claims_store(e, &e->claims, w->op, &e->change);
-}
-
 /* ---- the effects ------------------------------------------------------------------------------------ */
 
 static bool changes_nothing(const struct write *w)
@@ -464,17 +441,6 @@ static int store_image(struct write *w, const struct pl_version_work *work,
     return 0;
 }
 
-static bool has_only_key(const struct pl_table *table, struct pl_item item)
-{
-    struct pl_bytes name;
-    struct pl_value value;
-
-    while (pl_attribute_take(&item.bytes, &name, &value))
-        if (!pl_key_schema_has(&table->keys, name))
-            return false;
-    return true;
-}
-
 /* Store the version, with a stream record if the item has changed or a conflict must be reported. */
 static int store_version(struct write *w, const struct pl_version_work *work,
                          const struct pl_stored_version *before, const struct pl_version *version)
@@ -520,8 +486,9 @@ static int write_version(struct write *w)
     if (rc == 0 || rc == PL_ENOTFOUND)
         rc = pl_version_make(&work, before, pl_clock_wall_ms(&w->evaluator->clock), &version);
     if (rc == 0 && version.at.is_expired && pl_expiry_second(w->table, w->old, &second))
-        rc = pl_version_add_note(&version, (struct pl_expiry_note){ second, has_only_key(w->table, w->old) },
-                                 work.arena);
+        rc = pl_version_add_note(
+            &version, (struct pl_expiry_note){ second, pl_expiry_item_is_only_key(w->table, w->old) },
+            work.arena);
     return rc != 0 ? rc : store_version(w, &work, before, &version);
 }
 
@@ -608,7 +575,7 @@ static int write_effects(struct write *w)
         if (rc == 0 && !is_decided(w))
             rc = admit_to_indexes(w);
         if (rc == 0 && !is_decided(w) && e->claims.len > 0)
-            rc = store_claims(w);
+            rc = pl_claims_end_write(e, w->op, w->table);
         if (rc == 0)
             rc = update_collection(w);
         if (rc != 0)
@@ -870,7 +837,7 @@ static bool keep_if_early(struct write *w)
     /* An older release makes no note, but copies that of an earlier item with the same key. */
     if (is_stored && pl_bytes_equal(r->version.seen, r->before.version.seen))
         has_note = false;
-    r->has_image = has_note && (note.has_only_key || !has_only_key(w->table, w->new));
+    r->has_image = has_note && (note.has_only_key || !pl_expiry_item_is_only_key(w->table, w->new));
     if ((!is_stored && !r->has_image) || !is_early(w, is_stored ? w->old : w->new, has_note ? &note : NULL))
         return false;
     pl_kept_set(&r->work, live.at, &w->evaluator->change);

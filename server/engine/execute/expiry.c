@@ -177,3 +177,14 @@ int pl_expiry_fill(const struct pl_index_work *work, const struct pl_item *item)
     rc = pl_place_get(&place, work->view, &there);
     return rc == PL_ENOTFOUND ? enter(work, *item, &place) : rc;
 }
+
+bool pl_expiry_item_is_only_key(const struct pl_table *table, struct pl_item item)
+{
+    struct pl_bytes name;
+    struct pl_value value;
+
+    while (pl_attribute_take(&item.bytes, &name, &value))
+        if (!pl_key_schema_has(&table->keys, name))
+            return false;
+    return true;
+}

@@ -47,4 +47,7 @@ bool pl_expiry_is_in(struct pl_bytes key);
 /** The second in an entry's store key. */
 uint64_t pl_expiry_key_second(struct pl_bytes key);
 
+/** For the note of an expiry in a global table: true if the item has nothing but its key. */
+bool pl_expiry_item_is_only_key(const struct pl_table *table, struct pl_item item);
+
 #endif
