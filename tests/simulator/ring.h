@@ -33,6 +33,7 @@
  *     ring_direct.c    their functions as direct runs, which may wait
  *     ring_history.c   their requests and the accounts' versions, which must have a serial order
  *     ring_indexes.c   what must be true of global indexes
+ *     ring_claims.c    what must be true of unique ones
  *     ring_schema.c    changes of tables
  *     ring_barrier.c   barriers for backups
  *     ring_copies.c    old copies of a node's directory, and what must be true of their admission
@@ -108,6 +109,9 @@ enum ring_note {
     X(OWN_UPGRADED, "such commits in a ring that had committed without the feature")                         \
     X(OWN_RESTORED, "such commits in restores")                                                              \
     X(LARGE_COMMITS, "functions and steps that have committed up to 10,000 writes")                          \
+    X(CLAIMS, "claims of unique values that were stored")                                                    \
+    X(SHARED_CLAIMS, "of them with several owners, after a fill")                                            \
+    X(DUPLICATES, "writes that a unique index has refused")                                                  \
     X(PREPARES, "lock records")                                                                              \
     X(SHARED_PREPARES, "of them with amounts to add")                                                        \
     X(MOVED_AMOUNTS, "such records that were copied in a move")                                              \
@@ -372,6 +376,7 @@ struct ring_indexes {
     /* The newest version that an entry has had, by index id, account and the entry's partition. */
     int16_t versions[RING_KEYSPACES_MAX][RING_ACCOUNTS][RING_PARTITIONS];
     uint32_t lasting_id, filling_id; /* of the accounts' indexes; 0: none */
+    uint32_t unique_id;              /* the same */
     int16_t to_fill[RING_ACCOUNTS];  /* the versions when that was added */
 };
 
@@ -399,7 +404,7 @@ struct ring_barrier {
     uint32_t count; /* 0: none is under way */
     enum { RING_BLOCK, RING_CATCH_UP, RING_TAKE, RING_UNBLOCK } round;
     struct ring_request *request;
-    uint64_t index_sum;
+    uint64_t index_sum, claim_sum;
     struct ring_prepares {
         struct pl_lock_id ids[RING_PREPARES_MAX];
         uint32_t count;
@@ -480,6 +485,7 @@ struct ring {
     bool is_resting;          /* clients only verify */
     bool is_silent;           /* not even that */
     bool has_bulk;            /* some functions and steps are large */
+    bool has_claims;          /* the variant RING_UNIQUE */
     bool has_backup;          /* a barrier was accepted since then */
     bool has_old_commits;     /* across groups, without PL_FEATURE_RING_TRANSACTIONS */
     uint32_t handoffs;
@@ -693,6 +699,15 @@ bool ring_index_has(const struct ring *ring, uint32_t id, uint16_t account, int1
  */
 uint64_t ring_indexes_sum(struct replica *replica, uint16_t partition, int16_t *accounts);
 
+/* ring_claims.c */
+
+/** The owner of the partition has applied this PUT of a claim. */
+void ring_claims_note(struct ring *ring, uint16_t group, struct pl_bytes key, struct pl_bytes value);
+/** The encoded key of the only owner in a claim's record. */
+struct pl_bytes ring_claim_owner(struct pl_bytes value);
+/** As ring_indexes_sum(), for the claims of active indexes. */
+uint64_t ring_claims_sum(struct replica *replica, uint16_t partition);
+
 /* ring_schema.c */
 
 void ring_schema_pass_ms(struct ring *ring);
@@ -754,6 +769,7 @@ enum ring_variant {
     RING_NARROW,       /* a move and a copy over links of limited rate */
     RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
     RING_LARGE,        /* some commits have thousands of writes */
+    RING_UNIQUE,       /* the tables have unique global indexes. Half of the seeds are also uneven */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

@@ -66,6 +66,8 @@ static void take_claim(struct ring_part *part, struct pl_bytes claim)
         if (claim.data[8 + p] == 0)
             continue;
         ring->barrier.index_sum += ring_indexes_sum(part->replica, (uint16_t)p, ring->barrier.request->reads);
+        if (ring->has_claims)
+            ring->barrier.claim_sum += ring_claims_sum(part->replica, (uint16_t)p);
         take_records(part->replica, (uint8_t)p);
         ring->barrier.taken[p].claims++;
         ring->barrier.taken[p].group = part->group;
@@ -208,6 +210,8 @@ static void end(struct ring *ring)
         RING_FAIL(ring, "a barrier is accepted whose snapshots are not of one moment");
     if (has_committed_lock(barrier) && !barrier->has_failed)
         RING_FAIL(ring, "a barrier is accepted while a committed transaction is not resolved");
+    if (barrier->claim_sum != 0 && !barrier->is_lagging && !barrier->has_failed)
+        RING_FAIL(ring, "the claims of a backup differ from its items");
     if (barrier->index_sum != 0 && !barrier->is_lagging && !barrier->has_failed)
         RING_FAIL(ring, "a barrier is accepted whose global indexes differ from their tables");
     barrier->request->open_sends = 1;

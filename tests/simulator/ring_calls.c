@@ -68,6 +68,9 @@ static void ask_to_write(const struct ring *ring, struct pl_operation *op, int a
         op->asked.update_text = text(op, "ADD V 1, W %u", request);
     else if (ring->has_shared_adds)
         op->asked.update_text = text(op, "SET G = %u ADD V 1, W %u", request % 4, request);
+    else if (ring->has_claims)
+        op->asked.update_text = text(op, "SET W = %u, G = %u, H = %u, U = %u ADD V 1", request, request % 4,
+                                     request % 7, request * RING_ACCOUNTS + (unsigned)account);
     else
         op->asked.update_text =
             text(op, "SET W = %u, G = %u, H = %u ADD V 1", request, request % 4, request % 7);

@@ -7,6 +7,8 @@ enum {
     PATIENCE_MS = 1000,
     REFUSALS_MAX = 6,
     SCRIBBLE_BYTES_MAX = 12000,
+    CONTENDERS = 8, /* counters whose scribbles swap unique values */
+    UNIQUE_VALUES = 32,
     REREAD_MS = 8,
     REREADS_AFTER_CRASH = 12
 };
@@ -254,6 +256,13 @@ static bool is_refusal(const struct ring_client *client, int rc)
     return rc == PL_ENOTLEADER || rc == PL_EMOVED || (rc == PL_ENOTABLE && client->doing != RING_SCRIBBLING);
 }
 
+/* A fill refuses new values with PL_EOVERLOAD. */
+static bool is_from_unique_index(const struct ring *ring, const struct ring_client *client, int rc)
+{
+    return ring->has_claims && client->doing == RING_SCRIBBLING &&
+           (rc == PL_EREJECTED || rc == PL_ECANCELLED || rc == PL_EOVERLOAD);
+}
+
 static void finish(struct ring *ring, struct ring_client *client, int rc)
 {
     bool may_repeat = is_refusal(client, rc) && client->refusals < REFUSALS_MAX;
@@ -286,6 +295,8 @@ void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *enve
         RING_FAIL(ring, "a partition is not found in a ring of one group"); /* a server would not try again */
     if (rc == 0 || rc == PL_ETRIMMED)
         check_answer(ring, client, envelope);
+    else if (is_from_unique_index(ring, client, rc))
+        ring->events[RING_DUPLICATES] += rc != PL_EOVERLOAD;
     else if (!is_refusal(client, rc) && rc != PL_EUNSURE && rc != PL_EFULL && rc != PL_ENOMEM &&
              rc != PL_ENOTABLE && rc != PL_ECLOSED)
         RING_FAIL(ring, "a client gets %s: %s", pl_error_name(rc), pl_reply_sentence(&op->reply));
@@ -395,6 +406,25 @@ static struct pl_operation *begin_scribbles(struct ring *ring, struct pl_operati
     return op->children;
 }
 
+/* Two neighbours get two values in either order, so they often swap them. */
+static void ask_to_swap(struct ring *ring, struct ring_client *client)
+{
+    uint64_t now_s = ((uint64_t)ring->machines.wall_ms + ring->machines.now_ms) / 1000;
+    uint32_t order = (uint32_t)ring_chance(ring, 2);
+
+    client->counter = client->counter % CONTENDERS / 2 * 2;
+    begin_transaction(ring, &client->op, 2);
+    for (uint32_t i = 0; i < 2; i++) {
+        char item[100];
+
+        snprintf(item, sizeof item, "{\"P\":%u,\"S\":0,\"E\":%llu,\"U\":%u}", client->counter + i,
+                 (unsigned long long)now_s + 1, client->counter + (i ^ order));
+        pl_operation_init(&client->op.children[i], PL_OP_PUT);
+        client->op.children[i].asked.table_name = pl_str(RING_SCRATCH_TABLE);
+        ring_read_item(&client->op.children[i], item);
+    }
+}
+
 /* These items fill the log, and soon expire. */
 static void ask_to_scribble(struct ring *ring, struct ring_client *client)
 {
@@ -404,15 +434,21 @@ static void ask_to_scribble(struct ring *ring, struct ring_client *client)
     unsigned long long expires_s = now_s + ring_chance(ring, 4);
     int sort_key = (int)ring_chance(ring, 2),
         padding = floods(ring, client) ? SCRIBBLE_BYTES_MAX : (int)ring_chance(ring, ring->scribble_bytes);
-    char item[SCRIBBLE_BYTES_MAX + 100];
+    char item[SCRIBBLE_BYTES_MAX + 150], values[50] = "";
 
     if (ring->ballast_left > 0) {
         sort_key = 1 + (int)ring->ballast_left--;
         padding = SCRIBBLE_BYTES_MAX;
         expires_s += 3600;
     }
-    snprintf(item, sizeof item, "{\"P\":%u,\"S\":%d,\"V\":%d,\"E\":%llu,\"X\":\"%*s\"}", client->counter,
-             sort_key, padding, expires_s, padding, "");
+    if (ring->has_claims) {
+        unsigned value = (unsigned)ring_chance(ring, UNIQUE_VALUES);
+
+        snprintf(values, sizeof values, "\"U\":%u,\"T\":%u,", value,
+                 (unsigned)ring_chance(ring, UNIQUE_VALUES));
+    }
+    snprintf(item, sizeof item, "{%s\"P\":%u,\"S\":%d,\"V\":%d,\"E\":%llu,\"X\":\"%*s\"}", values,
+             client->counter, sort_key, padding, expires_s, padding, "");
     op->asked.table_name = pl_str(RING_SCRATCH_TABLE);
     ring_read_item(op, item);
 }
@@ -425,7 +461,7 @@ static enum ring_task choose_task(struct ring *ring, const struct ring_counter *
 
     if (ring->is_resting)
         return counter->is_verified ? RING_TAILING : RING_SCANNING;
-    if (ring->ballast_left > 0)
+    if (ring->ballast_left > 0 || (ring->has_claims && ring_chance(ring, 2) == 0))
         return RING_SCRIBBLING;
     return tasks[ring_chance(ring, sizeof tasks / sizeof tasks[0])];
 }
@@ -452,6 +488,8 @@ static void start(struct ring *ring, struct ring_client *client, bool is_consist
         read_key(op, client->counter);
     else if (client->doing == RING_TAILING)
         ask_for_records(ring, client);
+    else if (client->doing == RING_SCRIBBLING && ring->has_claims && ring_chance(ring, 4) == 0)
+        ask_to_swap(ring, client);
     else if (client->doing == RING_SCRIBBLING)
         ask_to_scribble(ring, client);
     op->owner = client;

@@ -41,6 +41,8 @@ void ring_indexes_follow(struct ring *ring, const struct pl_tables *tables)
 
     if (table != NULL)
         indexes->lasting_id = pl_table_index(table, pl_str("ByG"))->id;
+    if (table != NULL && ring->has_claims)
+        indexes->unique_id = pl_table_index(table, pl_str("ByU"))->id;
     if (added == NULL)
         return;
     if (added->state == PL_INDEX_BACKFILLING && added->id != indexes->filling_id) {

@@ -156,7 +156,7 @@ static const char *name_answer(enum pl_group_message_kind kind, struct pl_bytes 
     struct pl_prepared prepared;
 
     if (kind == PL_MESSAGE_PREPARED && pl_prepared_read(body, partition_count, &prepared) &&
-        prepared.result <= PL_PREPARED_REFUSED && prepared.prepare.retry != PL_PREPARE_IN_MEMORY)
+        prepared.result <= PL_PREPARED_REFUSED && (prepared.prepare.retry & PL_PREPARE_IN_MEMORY) == 0)
         return "a prepare";
     if (kind == PL_MESSAGE_RESOLVE && pl_resolution_read(body, kind, partition_count, &resolution) &&
         !resolution.commits && resolution.prepare.term != 0)

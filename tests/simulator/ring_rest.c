@@ -125,7 +125,8 @@ static void check_keyspaces(struct ring *ring, struct replica *replica)
         rc = pl_snapshot_seek(replica->snapshot, pl_bytes("", 0), &key, &value);
     for (; rc == 0; rc = pl_snapshot_next(replica->snapshot, &key, &value))
         if (key.data[2] >= PL_KIND_ITEM && key.data[2] != PL_KIND_TOKEN && key.data[2] != PL_KIND_TOKEN_AGE &&
-            key.data[2] < PL_KIND_OUTBOX && !is_in_catalog(replica->tables, pl_get_be32(key.data + 3)))
+            (key.data[2] < PL_KIND_OUTBOX || key.data[2] == PL_KIND_CLAIM) &&
+            !is_in_catalog(replica->tables, pl_get_be32(key.data + 3)))
             RING_FAIL(ring, "g%u keeps a record of kind %d in partition %u that was dropped", replica->group,
                       key.data[2], pl_get_be16(key.data));
     pl_snapshot_reset(replica->snapshot);
@@ -197,8 +198,12 @@ const char *ring_find_leftover(struct ring *ring)
 void ring_check_data(struct ring *ring)
 {
     int16_t versions[RING_ACCOUNTS] = { 0 };
-    uint64_t sum = 0;
+    uint64_t sum = 0, claim_sum = 0;
 
+    for (int p = 0; p < RING_PARTITIONS; p++)
+        claim_sum += ring_claims_sum(find_owner(ring, (uint16_t)p), (uint16_t)p);
+    if (claim_sum != 0)
+        RING_FAIL(ring, "the claims differ from the items");
     for (int p = 0; p < RING_PARTITIONS; p++)
         sum += ring_indexes_sum(find_owner(ring, (uint16_t)p), (uint16_t)p, versions);
     if (sum != 0)

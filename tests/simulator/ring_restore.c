@@ -17,6 +17,7 @@ enum { RESTORES = 15, SLACK_MS = RING_SKEW_MS_MAX + 2 * RING_SAMPLE_MS };
 struct restored {
     int64_t at_ms; /* since the beginning of the run */
     bool rebuilds_indexes;
+    uint64_t claim_sum; /* the hashes of the accounts' keys, minus those of their claims' owners */
     int16_t versions[RING_REGISTERS];
     int16_t entries[RING_ACCOUNTS]; /* the sum of their versions in the index that is never dropped */
     int64_t counted[RING_KEYSPACES_MAX], found[RING_KEYSPACES_MAX]; /* items, by keyspace */
@@ -54,10 +55,15 @@ static void take_record(struct ring *ring, struct restored *restored, struct pl_
         restored->counted[id % RING_KEYSPACES_MAX] += (int64_t)pl_get_le64(value.data);
     if (kind == PL_KIND_TRIGGER && pl_progress_read(value, &progress) == 0)
         restored->versions[slot] = ring_history_version_of(ring, (uint16_t)progress.sequence, slot);
+    if (kind == PL_KIND_CLAIM && id == ring->indexes.unique_id)
+        restored->claim_sum -= pl_key_hash(ring_claim_owner(value));
     restored->found[id % RING_KEYSPACES_MAX] += kind == PL_KIND_ITEM;
     if ((kind != PL_KIND_ITEM && kind != PL_KIND_GLOBAL_INDEX) || !pl_record_find(value, pl_str(""), &item) ||
         ring_account_of(item) == RING_ACCOUNTS)
         return;
+    if (kind == PL_KIND_ITEM && ring->has_claims)
+        restored->claim_sum +=
+            pl_key_hash(pl_bytes(key.data + PL_KEY_HEAD_BYTES, key.len - PL_KEY_HEAD_BYTES));
     if (kind == PL_KIND_ITEM)
         restored->versions[ring_account_of(item)] = (int16_t)ring_number_in(item, "V");
     else if (id == ring->indexes.lasting_id)
@@ -177,6 +183,8 @@ static void check_restored(struct ring *ring, const struct restored *restored)
     for (int a = 0; a < RING_ACCOUNTS && !restored->rebuilds_indexes; a++)
         if (restored->entries[a] != restored->versions[a])
             RING_FAIL(ring, "the restore to %lld ms has a wrong index", (long long)restored->at_ms);
+    if (restored->claim_sum != 0 && !restored->rebuilds_indexes)
+        RING_FAIL(ring, "the restore to %lld ms has wrong claims", (long long)restored->at_ms);
     if (accounts != NULL && restored->counted[accounts->id] != restored->found[accounts->id])
         RING_FAIL(ring, "the restore to %lld ms has a wrong count", (long long)restored->at_ms);
 }

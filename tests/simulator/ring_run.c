@@ -14,6 +14,7 @@ enum {
     RECOVERY_MS = 2000,
     DEFAULT_GROUPS_SEEDS = 4, /* one seed of so many has nodes without --groups */
     PAIR_CUT_SEEDS = 3,       /* one seed of so many has cuts between pairs of nodes */
+    UNIQUE_ARCHIVE_SEEDS = 8, /* one seed of so many with unique indexes has an archive */
 };
 
 #define NEW_YEAR_2026_MS INT64_C(1767225600000)
@@ -182,7 +183,7 @@ static bool enable_base(struct ring *ring)
 
     if (leader == NULL || !pl_shard_leads(leader->shard))
         return false;
-    if (!ring->has_bulk)
+    if (!ring->has_bulk && !ring->has_claims)
         return pl_shard_request_features(leader->shard, PL_FEATURES_BASE);
     return pl_shard_write_features(leader->shard, PL_FEATURE_NEWEST, NULL) == 0 &&
            pl_shard_request_features(leader->shard, PL_FEATURES_BASE | PL_FEATURE_NEWEST);
@@ -642,7 +643,7 @@ static void draw_uneven(struct run *run)
     if (chance(run, 4) == 0)
         run->restarts = 10 + (uint32_t)chance(run, 40);
     ring->has_faults |= run->restarts > 0;
-    ring->has_shared_adds = chance(run, 4) == 0;
+    ring->has_shared_adds = chance(run, 4) == 0 && !ring->has_claims;
     ring->calm_ms = UINT64_MAX;
     ring->found_ms = 0;
     ring->think_ms = 10 + (uint32_t)chance(run, 100);
@@ -681,6 +682,23 @@ static void spread_and_slow_down(struct run *run)
     run->end_ms = ring->machines.now_ms + RUN_MS;
     machines_draw_speeds(&ring->machines, ring->readers > 0 ? MACHINES_SLOW_GROUPS : MACHINES_SLOW_LINKS);
     ring->late_ms = chance(run, 4) == 0 ? 0 : 8U * ring->machines.speeds.slow_ms;
+}
+
+/* The tables need the newest feature, so the faults wait for them. */
+static void create_unique_tables(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    run->end_ms = 0;
+    run->upgrade_ms = 1;
+    ring->think_ms = 10 + (uint32_t)chance(run, 50);
+    ring->schema.pause_ms = 100 + (uint32_t)chance(run, 1000);
+    while (!failed(run) && !ring->schema.has_accounts) {
+        pass_ms(run);
+        if (ring->machines.now_ms > SETTLE_MS)
+            RING_FAIL(ring, "the tables are not created");
+    }
+    run->end_ms = ring->is_uneven ? 0 : ring->machines.now_ms + RUN_MS;
 }
 
 /* ---- links of limited rate ---------------------------------------------------------------------------- */
@@ -847,7 +865,7 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
     draw_settings(run);
     if (variant == RING_MANY_COMMITS)
         draw_many_commits(run);
-    else if (variant == RING_UNEVEN)
+    else if (ring->is_uneven)
         draw_uneven(run);
     else if (variant == RING_NARROW)
         draw_narrow(run);
@@ -856,13 +874,14 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
     else
         draw_faults(run);
     if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0 && variant != RING_NARROW &&
-        (variant != RING_UNEVEN || run->aimed > 0))
+        (!ring->is_uneven || run->aimed > 0))
         run->pair_cuts = 50 + (uint32_t)chance(run, 200);
     if (variant == RING_PLAIN && run->ring.events[RING_CALM] == 0 && chance(run, 4) == 0)
         machines_draw_speeds(machines, MACHINES_SLOW_DISKS);
     for (uint16_t i = 1; i <= machines->count; i++)
         ring->nodes[i].machine = &machines->at[i];
-    if (variant == RING_WITH_ARCHIVE || variant == RING_MANY_COMMITS)
+    if (variant == RING_WITH_ARCHIVE || variant == RING_MANY_COMMITS ||
+        (variant == RING_UNIQUE && seed % UNIQUE_ARCHIVE_SEEDS == 0))
         ring_archive_begin(ring, folder);
     machines_open(machines, folder, (uint32_t)chance(run, 20));
     for (uint16_t i = 1; i <= machines->count; i++) {
@@ -890,9 +909,12 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
     run->ring.machines.needs_admission = variant == RING_WITH_OLD_COPIES;
     run->ring.has_shared_adds = variant == RING_SHARED_ADDS;
     run->ring.has_bulk = variant == RING_LARGE;
-    run->ring.is_uneven = variant == RING_UNEVEN;
+    run->ring.has_claims = variant == RING_UNIQUE;
+    run->ring.is_uneven = variant == RING_UNEVEN || (variant == RING_UNIQUE && seed % 2 == 1);
     begin(run, seed, variant, folder);
-    if (variant == RING_UNEVEN)
+    if (variant == RING_UNIQUE)
+        create_unique_tables(run);
+    if (run->ring.is_uneven)
         spread_and_slow_down(run);
     if (variant == RING_NARROW)
         transfer_over_narrow_links(run);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
+#include "engine/shard/features.h"
+
 struct ring_schema_change {
     enum pl_operation_name name;
     const char *table, *definition;
@@ -36,6 +38,25 @@ static const struct ring_schema_change changes[] = {
 
 enum { ADD_ACCOUNTS = 1, ADD_INDEX, DROP_INDEX, OTHERS, CHANGES = sizeof changes / sizeof changes[0] };
 
+/* With RING_UNIQUE. Unique indexes are not in `index_count`. */
+static const struct ring_schema_change unique_changes[] = {
+    { PL_OP_ALTER, RING_SCRATCH_TABLE,
+      "{\"stream\":false,\"indexes\":{\"ByT\":{\"partition_key\":\"T:N\",\"unique\":true}}}", "E", false, 2 },
+    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":false,\"indexes\":{\"ByT\":null}}", "E", false, 2 },
+};
+
+/* Returns `definition`, which has indexes, with ByU as the first of them. */
+static const char *add_unique_index(const char *definition)
+{
+    static const char field[] = "\"indexes\":{";
+    static char text[1024];
+    const char *rest = strstr(definition, field) + strlen(field);
+
+    snprintf(text, sizeof text, "%.*s\"ByU\":{\"partition_key\":\"U:N\",\"unique\":true},%s",
+             (int)(rest - definition), definition, rest);
+    return text;
+}
+
 /*
  * For shared ADDs the accounts have no local index. They are all in ByG. ByH is on an attribute that is added to, so it ends the
  * sharing, perhaps while there are holders.
@@ -50,6 +71,8 @@ static const char *definition_of(const struct ring *ring, const struct ring_sche
                "\"triggers\":{\"steps\":{\"run\":{\"$function\":true}}}}";
     if (ring->has_shared_adds && change == &changes[ADD_INDEX])
         return "{\"indexes\":{\"ByH\":{\"partition_key\":\"V:N\",\"project\":\"all\"}}}";
+    if (ring->has_claims && change->name == PL_OP_CREATE && change->index_count > 0)
+        return add_unique_index(change->definition);
     return change->definition;
 }
 
@@ -63,6 +86,15 @@ int __wrap_pl_definition_check_function(void)
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
+static uint32_t count_indexes(const struct pl_table *table)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < table->index_count; i++)
+        count += !table->indexes[i].has_claims;
+    return count;
+}
+
 static bool holds(const struct ring_schema_change *change, const struct pl_tables *tables)
 {
     const struct pl_table *table = pl_tables_find(tables, pl_str(change->table));
@@ -70,7 +102,7 @@ static bool holds(const struct ring_schema_change *change, const struct pl_table
     if (table == NULL || change->name == PL_OP_DROP)
         return table == NULL && change->name == PL_OP_DROP;
     return pl_bytes_equal(table->ttl_attribute, pl_str(change->ttl)) &&
-           (table->stream_id != 0) == change->has_stream && table->index_count == change->index_count;
+           (table->stream_id != 0) == change->has_stream && count_indexes(table) == change->index_count;
 }
 
 void ring_schema_check(struct ring *ring)
@@ -117,8 +149,11 @@ static const struct ring_schema_change *choose(struct ring *ring, const struct p
         return &changes[CHANGES - 1];
     if (ring->has_ballast)
         return NULL;
+    if (ring->has_claims && ring_chance(ring, 2) == 0)
+        return &unique_changes[pl_table_index(pl_tables_find(tables, pl_str(RING_SCRATCH_TABLE)),
+                                              pl_str("ByT")) != NULL];
     if (ring_chance(ring, 3) == 0)
-        return &changes[accounts->index_count == changes[ADD_INDEX].index_count ? DROP_INDEX : ADD_INDEX];
+        return &changes[count_indexes(accounts) == changes[ADD_INDEX].index_count ? DROP_INDEX : ADD_INDEX];
     return &changes[OTHERS + ring_chance(ring, CHANGES - 1 - OTHERS)];
 }
 
@@ -139,6 +174,8 @@ void ring_schema_pass_ms(struct ring *ring)
     node = ring_any_node(ring);
     if (change == NULL || !machine_runs(node->machine) ||
         pl_role_lead_term(&ring_port_of(node, PL_META_GROUP)->role) == 0)
+        return;
+    if (ring->has_claims && (pl_shard_features(node->machine->meta.shard) & PL_FEATURE_RELEASE_7) == 0)
         return;
     schema->change = change;
     schema->node = node;

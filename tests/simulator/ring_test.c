@@ -10,12 +10,13 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [--archive | --coverage | --narrow | --uneven | --large] [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive | --coverage | --narrow | --uneven | --large | --unique] [COUNT [FIRST_SEED]]
  *
  * With --archive every seed has an archiver, and otherwise some run a second time with one.
  * With --narrow a partition moves and a replica is copied over links of limited rate.
  * With --uneven every seed has uneven speeds and tellers that interfere with each other.
  * With --large some commits of every seed have up to 10,000 writes.
+ * With --unique the tables have unique global indexes.
  * --coverage also has many commits, and ends when pointers and own items have met each kind of fault. It fails if COUNT is too small.
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
  * PL_GROUPS=1 all do. Otherwise the seed decides. With PL_RING_ADDS set, each seed runs only in the variant with shared ADDs.
@@ -73,7 +74,7 @@ static int run(int argc, char **argv, enum ring_variant first_variant)
     /* A long run that lacks one of them tests less than it says. */
     for (int i = 0; i < RING_EVENTS; i++) {
         printf("%10llu %s\n", (unsigned long long)events[i], descriptions[i]);
-        if (events[i] == 0 && i != RING_LARGE_COMMITS && count >= ALL_EVENTS_COUNT &&
+        if (events[i] == 0 && (i < RING_LARGE_COMMITS || i > RING_DUPLICATES) && count >= ALL_EVENTS_COUNT &&
             first_variant == RING_PLAIN && failure[0] == '\0') {
             fprintf(stderr, "there were no %s\n", descriptions[i]);
             well = false;
@@ -85,11 +86,10 @@ static int run(int argc, char **argv, enum ring_variant first_variant)
 
 int main(int argc, char **argv)
 {
-    static const char *const flags[] = { [RING_WITH_ARCHIVE] = "--archive",
-                                         [RING_MANY_COMMITS] = "--coverage",
-                                         [RING_NARROW] = "--narrow",
-                                         [RING_UNEVEN] = "--uneven",
-                                         [RING_LARGE] = "--large" };
+    static const char *const flags[] = {
+        [RING_WITH_ARCHIVE] = "--archive", [RING_MANY_COMMITS] = "--coverage", [RING_NARROW] = "--narrow",
+        [RING_UNEVEN] = "--uneven",        [RING_LARGE] = "--large",           [RING_UNIQUE] = "--unique"
+    };
 
     for (enum ring_variant variant = 0; argc > 1 && variant < sizeof flags / sizeof flags[0]; variant++)
         if (flags[variant] != NULL && strcmp(argv[1], flags[variant]) == 0)

@@ -286,7 +286,9 @@ static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *
 
     if (kind == PL_KIND_STREAM)
         note_stream_record(ring, pl_get_be16(effect->key.data), effect->key);
-    if (kind == PL_KIND_GLOBAL_INDEX)
+    if (kind == PL_KIND_CLAIM)
+        ring_claims_note(ring, group, effect->key, effect->value);
+    else if (kind == PL_KIND_GLOBAL_INDEX)
         ring_indexes_note(ring, effect->key, effect->value);
     else
         ring_history_note(ring, effect->key, effect->value);
