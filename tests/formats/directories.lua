@@ -1277,6 +1277,34 @@ return {
     end,
   },
   {
+    name = "claims", format = 4, scripts = "index_lists", -- of unique global indexes, in the store and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Users {"partition_key":"Id:S","indexes":{"ByMail":{"partition_key":"Mail:S","unique":true},
+          "ByDesk":{"partition_key":"Room:N","sort_key":"Desk:S","unique":true,"project":"keys_only"}}}
+        PUT Users {"Id":"ada","Mail":"a","Room":1,"Desk":"]] .. ("d"):rep(300) .. [["}
+        PUT Users {"Id":"bob","Mail":"b"}
+        CHECK
+        PUT Users {"Id":"bob","Mail":"c","Room":1,"Desk":"e"}
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      say 'PUT Users {"Id":"eve","Mail":"a"}'
+      say 'PUT Users {"Id":"eve","Mail":"c"}'
+      say(('PUT Users {"Id":"eve","Room":1,"Desk":"%s"}'):format(("d"):rep(300)))
+      all(say, [[
+        GET Users/ByMail {"Mail":"c"}
+        PUT Users {"Id":"eve","Mail":"b"}
+        DEL Users {"Id":"ada"}
+        PUT Users {"Id":"eve","Mail":"a"}
+        check
+      ]])
+    end,
+  },
+  {
     name = "attached", format = 4, scripts = "attached", -- with a lambda trigger, in the store and in the journal
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

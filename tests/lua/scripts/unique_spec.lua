@@ -170,9 +170,8 @@ describe("a unique index", function()
     end), 1, true)
   end)
 
-  it("cannot be global, or in a global table", function()
+  it("cannot be in a global table", function()
     for message, fields in pairs {
-      ["only a local index"] = { indexes = { ByMail = { partition_key = "Mail:S", unique = true } } },
       ["expected true or false"] = { indexes = { ByMail = { sort_key = "Mail:S", unique = 1 } } },
       ["Users cannot have both"] = { indexes = UNIQUE, regions = { "us-east-1", "eu-west-1" } },
     } do

@@ -98,6 +98,34 @@ static void a_lock_record(void)
     pl_buf_deinit(&change);
 }
 
+/* With the feature release-7. */
+static void the_intents_of_both_rounds(void)
+{
+#define CLAIM_KEY "0009 2e 0000000d 9000000000000011 00 76"
+    struct pl_operation write = { .plan = { .partition = 9, .pk = pl_str("pk"), .tail = pl_str("tai") } };
+    struct pl_index indexes[] = { { .id = 13, .has_claims = true },
+                                  { .id = 14, .has_claims = true, .state = PL_INDEX_BACKFILLING } };
+    struct pl_table table = { .id = 11, .indexes = indexes, .index_count = 2 };
+    struct pl_claim_change change = { 11, 2, -1, golden(CLAIM_KEY), pl_str("v"), pl_bytes("\1\0o", 3) };
+    struct pl_buf intents = { 0 };
+    struct pl_intent intent;
+    struct pl_fields in;
+
+    pl_intent_put_claim(&intents, &change);
+    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &table, NULL));
+    CHECK(is(pl_buf_view(&intents),
+             "0900 31000000 00000000 0b000000 02000000 ffffffff 11000000" CLAIM_KEY
+             "01000000 76 03000000 01006f"
+             "0900 1c000000 0b000000 20 00 04000000 0d000000 02000000 706b 03000000 746169 00"));
+
+    in = (struct pl_fields){ .rest = pl_buf_view(&intents) };
+    CHECK(pl_intent_take(&in, &intent) && intent.is_claim && intent.claim.added == -1);
+    CHECK(intent.claim.table_id == 11 && is(intent.claim.key, CLAIM_KEY) &&
+          is(intent.claim.owners, "01006f"));
+    CHECK(pl_intent_take(&in, &intent) && !intent.is_claim && is(intent.claimed_indexes, "0d000000"));
+    pl_buf_deinit(&intents);
+}
+
 /* With the feature shared-locks. */
 static void a_shared_lock_and_its_intent(void)
 {
@@ -263,6 +291,7 @@ static void the_ring_metadata(void)
 int main(void)
 {
     RUN(a_lock_record);
+    RUN(the_intents_of_both_rounds);
     RUN(a_shared_lock_and_its_intent);
     RUN(the_lock_key_of_an_item);
     RUN(a_commit_record);
