@@ -28,7 +28,7 @@ local MODULES = {
       return new and { Id = new.Id, Code = new.Code or math.random(1 << 40) } or true
     end }]],
   ["orders.lua"] = [[return { edition = 2027, table = "Orders", partition_key = "Id:N", stream = "new_image",
-    triggers = { seat = { batch = 1, retries = 0, run = function(db, records)
+    triggers = { seat = { batch = 1, retries = 0, run = function(records, db)
       for _, record in ipairs(records) do db:put("Users", { Id = record.new.Id, Seat = record.new.Seat }) end
     end } } }]],
 }
@@ -39,7 +39,8 @@ for _, groups in ipairs { 0, 3 } do
   describe(("a unique global index %s #direct"):format(groups == 0 and "on one server" or "across groups"), function()
     local client
 
-    local function ask(...) return (client:ask(...)) end
+    local function ask(...) return client:ask(...) end
+    local function ask_for_rows(...) return client:send(...):reply() end
     local function must(...) assert.matches("^OK", ask(...)) end
 
     lazy_setup(function()
@@ -96,7 +97,7 @@ for _, groups in ipairs { 0, 3 } do
           is_valid = is_valid and not owners[after[id]]
           if after[id] then owners[after[id]] = id end
         end
-        local reply, reasons = client:ask("%s", request)
+        local reply, reasons = ask_for_rows("%s", request)
         assert.matches(is_valid and "^OK" or "the unique index BySeat", reply .. table.concat(reasons), request)
         seats = is_valid and after or seats
       end
@@ -109,11 +110,12 @@ for _, groups in ipairs { 0, 3 } do
     it("gives a single write its own reply and cost", function()
       for k = 101, 100 + PAIRS do
         must('PUT Users {"Id":%d,"Seat":%d}', k, k)
-        local reply = ask('UPDATE Users {"Id":%d} SET Seat = %d RETURN UPDATED_OLD CAPACITY INDEXES', k, k + 50)
-        assert.matches(('"Seat":%d'):format(k), reply, 1, true)
+        local reply, old =
+          ask_for_rows('UPDATE Users {"Id":%d} SET Seat = %d RETURN UPDATED_OLD CAPACITY INDEXES', k, k + 50)
+        assert.are.same({ Seat = k }, json.decode(old[1]))
         assert.matches('"table":1[,}]', reply)
         assert.matches("^ERR ConditionalCheckFailed", ask('PUT Users {"Id":%d,"Seat":%d} IF Seat = 0', k, k))
-        local refusal, rows = client:ask('PUT Users {"Id":100,"Seat":%d} ELSE DUPLICATE RETURN ALL_OLD', k + 50)
+        local refusal, rows = ask_for_rows('PUT Users {"Id":100,"Seat":%d} ELSE DUPLICATE RETURN ALL_OLD', k + 50)
         assert.matches(TAKEN:format("BySeat", "Seat"), refusal)
         assert.are.same({ table = "Users", index = "BySeat", key = { Seat = k + 50 } }, json.decode(rows[1]))
       end
@@ -160,11 +162,11 @@ for _, groups in ipairs { 0, 3 } do
     it("refuses the duplicates of a trigger", function()
       for k = 501, 500 + PAIRS do must('PUT Orders {"Id":%d,"Seat":%d}', k, 500 + k % 2) end
       local function count_seated()
-        local _, rows = client:ask "SCAN Users FILTER Id BETWEEN 501 AND 599 CONSISTENT"
+        local _, rows = ask_for_rows "SCAN Users FILTER Id BETWEEN 501 AND 599 CONSISTENT"
         return #rows
       end
       cluster.wait_until("the other orders are dead letters", function()
-        local reply, letters = client:ask "DEADLETTERS Orders/seat"
+        local reply, letters = ask_for_rows "DEADLETTERS Orders/seat"
         return #letters == PAIRS - 2 and count_seated() == 2, reply
       end)
     end)
