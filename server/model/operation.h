@@ -123,6 +123,15 @@ enum pl_select {
     PL_SELECT_COUNT
 };
 
+/** How a read uses the claims of a unique global index: see engine/execute/lookup.h. The numbers are sent between nodes. */
+enum pl_claim_use {
+    PL_CLAIMS_UNUSED,
+    PL_CLAIMS_LOOKUP,     /* GET: the item that has a value. It takes the next two steps */
+    PL_CLAIMS_FIND_OWNER, /* GET: the key of that item */
+    PL_CLAIMS_READ_OWNER, /* GET: the item with the key `walk.start_key`, if it has the value */
+    PL_CLAIMS_DUPLICATES, /* SCAN, QUERY: only the entries whose value is shared */
+};
+
 struct pl_operation;
 
 enum { PL_RUN_EPOCH_BYTES = 4 };
@@ -224,6 +233,7 @@ struct pl_asked {
         bool descending;
         bool has_segment;
         bool has_start_key;
+        uint8_t claims; /* enum pl_claim_use */
         struct pl_item start_key;
         uint32_t segment, segment_count;
         uint32_t page_bytes; /* that earlier reads have put on the same page */
@@ -565,6 +575,21 @@ int pl_operation_fail(struct pl_operation *op, int rc, const struct pl_reason *w
 static inline bool pl_operation_is_eval(const struct pl_operation *op)
 {
     return op->name == PL_OP_CALL && op->asked.lua_source.data != NULL;
+}
+
+/** Make a GET that names an index a lookup of a unique value, which is always consistent. */
+static inline void pl_operation_note_lookup(struct pl_operation *op)
+{
+    if (op->name != PL_OP_GET || op->asked.walk.index_name.len == 0)
+        return;
+    op->asked.walk.claims = PL_CLAIMS_LOOKUP;
+    op->asked.consistent = true;
+}
+
+/** True for a lookup, and for its steps. */
+static inline bool pl_operation_is_lookup(const struct pl_operation *op)
+{
+    return op->asked.walk.claims != PL_CLAIMS_UNUSED && op->name == PL_OP_GET;
 }
 
 /** How the message begins with which a unique index refuses a write. Programs match it. */

@@ -261,6 +261,7 @@ static const struct pl_wire_field fields[] = {
     /* Only with PL_FEATURE_RELEASE_7. */
     { MEMBER(asked.text), .put = pl_text_request_put, .take = pl_text_request_take,
       .operations = OP(SEARCH) },
+    { MEMBER(asked.walk.claims), .max = PL_CLAIMS_DUPLICATES, .operations = OP(GET) | OP(QUERY) | OP(SCAN) },
 };
 static const struct pl_wire_layout layout = { fields, sizeof fields / sizeof fields[0] };
 

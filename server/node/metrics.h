@@ -117,7 +117,7 @@ struct pl_host;
     X(size_bytes, GAUGE, TABLE, ALWAYS, "Size of those items.")                                              \
     X(items, GAUGE, INDEX, ALWAYS, "Entries of the index in a group that the node leads.")                   \
     X(size_bytes, GAUGE, INDEX, ALWAYS, "Size of those entries.")                                            \
-    X(has_duplicates, FLAG, INDEX, ALWAYS, "1 if a unique index has stopped at duplicates.")                 \
+    X(has_duplicates, FLAG, INDEX, ALWAYS, "1 if items share a value of a unique index.")                    \
     X(units, GAUGE, THROUGHPUT, ALWAYS, "Provisioned capacity units per second.")                            \
     X(left, GAUGE, THROUGHPUT, ALWAYS, "Capacity units that are available now.")                             \
     X(throttled, COUNTER, THROUGHPUT, ALWAYS, "Requests that the node has throttled.")                       \

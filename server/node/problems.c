@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/problems.h"
+#include "engine/records/claim.h"
 #include "node/worker/trigger_stats.h"
 
 #include "base/text.h"
@@ -126,18 +127,33 @@ static void add_global_table(cJSON *rows, const struct pl_engine_settings *setti
                          : "is detached, and refuses writes: see perilune region list");
 }
 
+static void add_shared_values(cJSON *rows, const struct pl_owned *owned, const struct pl_table *table,
+                              const struct pl_index *index)
+{
+    int64_t count = 0;
+
+    for (uint32_t i = 0; i < owned->span_count; i++)
+        count += pl_claim_count_shared(owned->host->replica->counters, index, owned->spans[i].first,
+                                       owned->spans[i].last);
+    if (count > 0)
+        pl_json_add_text(add_row(rows, "index", table->name, index->name), "state", "shared");
+}
+
 static void add_table(cJSON *rows, const struct pl_owned *owned, struct pl_table *table)
 {
     for (uint32_t i = 0; i < owned->span_count; i++) {
         add_triggers(rows, owned, table, owned->spans[i]);
         add_migration(rows, owned, table, owned->spans[i]);
     }
+    for (uint32_t i = 0; i < table->index_count; i++)
+        add_shared_values(rows, owned, table, &table->indexes[i]);
     if (owned->host->group == PL_META_GROUP)
         add_global_table(rows, &owned->host->node->options.settings, table);
     for (uint32_t i = 0; owned->host->group == PL_META_GROUP && i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
 
-        if (index->has_duplicates || (index->is_unique && !pl_index_has_all_counts(index)))
+        if (index->has_duplicates || (index->is_unique && !pl_index_has_all_counts(index)) ||
+            (index->has_claims && index->state == PL_INDEX_BACKFILLING))
             pl_json_add_text(add_row(rows, "index", table->name, index->name), "state",
                              index->has_duplicates ? "duplicates" : "paused");
     }

@@ -49,6 +49,8 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
         pl_json_put_bool(&r->json, "readable", index->state == PL_INDEX_ACTIVE);
         if (index->is_unique && !pl_index_has_all_counts(index))
             pl_json_put_bool(&r->json, "unique_pauses", true);
+        if (index->has_claims && index->state == PL_INDEX_BACKFILLING)
+            pl_json_put_bool(&r->json, "writes_wait", true);
     }
     for (uint32_t i = 0; i < after->text_index_count; i++) {
         const struct pl_index *index = &after->text_indexes[i],

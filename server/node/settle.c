@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/settle.h"
 
+#include "engine/records/claim.h"
 #include "model/json/tree.h"
 #include "node/internal.h"
 
@@ -82,7 +83,9 @@ static int check_table(struct pl_attachment *attachment, const struct pl_table *
     if (rc == 0 && table->origin.fill_id != 0)
         return pl_reason_set(why, PL_EINUSE, "the table %.*s is being restored", NAME(table->name));
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
-        if (table->indexes[i].has_duplicates)
+        if (table->indexes[i].has_duplicates ||
+            pl_claim_count_shared(pl_attachment_replica(attachment)->counters, &table->indexes[i], 0,
+                                  UINT16_MAX) > 0)
             rc = pl_reason_set(why, PL_EREJECTED, "the unique index %.*s/%.*s has duplicates",
                                NAME(table->name), NAME(table->indexes[i].name));
         else if (pl_index_fill_id(&table->indexes[i]) != 0)

@@ -114,7 +114,7 @@ static void a_wrong_request_costs_nothing_else(void)
              "ERR SerializationException PUT, in the item: expected a value at byte 12, found the end\n"
              "#7 ERR SerializationException GET expected the key as a JSON object {..}, found the end of the "
              "line. ");
-    hear(fd, "The grammar is: GET table {key} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY "
+    hear(fd, "The grammar is: GET table[/index] {key} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY "
              "TOTAL|INDEXES]\n"
              "ERR ValidationException AUTH is not needed: every connection to this port may do everything\n"
              "ERR SerializationException the line is not well-formed UTF-8\nOK\n");

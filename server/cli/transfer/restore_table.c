@@ -350,7 +350,7 @@ static void report_result(const struct restore *restore)
 {
     pl_progress_end(&restore->meter, restore->count, "to", restore->transfer->new_name);
     if (restore->has_duplicates)
-        pl_progress_note("warning: a unique index has duplicates, and cannot be read: see STATS %s",
+        pl_progress_note("warning: a unique index has duplicates: see DESCRIBE and STATS %s",
                          restore->transfer->new_name);
     if (restore->leaves_backfill)
         pl_progress_note(

@@ -16,8 +16,8 @@ static bool is_batch(const struct pl_operation *op)
 bool pl_request_keys_hash(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
                           bool with_sort_key, uint64_t *out)
 {
-    bool has_key = op->name == PL_OP_PUT || op->name == PL_OP_GET || op->name == PL_OP_UPDATE ||
-                   op->name == PL_OP_DELETE;
+    bool has_key = op->name == PL_OP_PUT || (op->name == PL_OP_GET && !pl_operation_is_lookup(op)) ||
+                   op->name == PL_OP_UPDATE || op->name == PL_OP_DELETE;
     const struct pl_table *table = has_key ? pl_tables_find(tables, op->asked.table_name) : NULL;
     struct pl_buf *pk = &loop->key_parts[0], *tail = &loop->key_parts[1];
 

@@ -11,8 +11,8 @@
  */
 
 /**
- * The hash of the partition key of a PUT, GET, UPDATE or DELETE, or one of its whole key. False: it is another operation, or
- * its table or key is not valid.
+ * The hash of the partition key of a PUT, GET, UPDATE or DELETE, or one of its whole key. False: it is another operation or a
+ * lookup, or its table or key is not valid.
  */
 bool pl_request_keys_hash(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
                           bool with_sort_key, uint64_t *out);

@@ -27,7 +27,8 @@ static bool may_cache(const struct pl_proxy *proxy, struct pl_operation *op)
     if (proxy->passes_reads)
         return false;
     for (uint32_t i = 0; i < count; i++)
-        if (parts[i].asked.consistent || parts[i].asked.is_fill)
+        if (parts[i].asked.consistent || parts[i].asked.is_fill ||
+            parts[i].asked.walk.claims != PL_CLAIMS_UNUSED)
             return false;
     return count > 0 && (reads_items ? settings->item_ttl_ms > 0 : walks && settings->query_ttl_ms > 0);
 }

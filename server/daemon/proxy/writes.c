@@ -150,7 +150,7 @@ void pl_proxy_read_past(struct pl_proxy_thread *thread, const struct pl_operatio
 {
     if (pl_proxy_is_watching(thread->proxy))
         return;
-    if (op->name == PL_OP_GET)
+    if (op->name == PL_OP_GET && !pl_operation_is_lookup(op))
         drop_if_consistent(thread, &op->asked);
     for (uint32_t i = 0; op->name == PL_OP_BATCH_GET && i < op->child_count; i++)
         drop_if_consistent(thread, &op->children[i].asked);

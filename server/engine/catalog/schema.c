@@ -199,7 +199,7 @@ static bool same_entries(const struct pl_index *old, const struct pl_index *new)
 {
     if (old->vector != NULL || new->vector != NULL)
         return same_vectors(old->vector, new->vector) && same_keys(&old->keys, &new->keys);
-    if (new->is_unique && !old->is_unique)
+    if ((new->is_unique && !old->is_unique) || (new->has_claims && !old->has_claims))
         return false; /* its values were not counted */
     return old->global == new->global &&same_keys(&old->keys, &new->keys) && same_projection(old, new);
 }
@@ -487,7 +487,10 @@ static const struct pl_index *find_predecessor(const struct pl_table *current, c
     return old;
 }
 
-/* An index that cannot be read yet has nothing to lose, so with another function it starts again. */
+/*
+ * An index that cannot be read yet has nothing to lose, so with another function it starts again. So does one with claims, which must
+ * not mix the values of two functions.
+ */
 static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *old, struct pl_index *index,
                              bool same_code, bool has_all_items, struct pl_buf *change)
 {
@@ -500,7 +503,7 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
         index->state = old->state;
         index->rebuild_id = old->rebuild_id;
         index->is_rebuilding = old->is_rebuilding;
-    } else if (is_alike && old->state == PL_INDEX_ACTIVE) {
+    } else if (is_alike && old->state == PL_INDEX_ACTIVE && !index->has_claims) {
         index->id = old->id;
         index->rebuild_id = pl_catalog_draw_id(catalog, change);
         index->is_rebuilding = true;
@@ -577,6 +580,8 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
         rc = pl_schema_carry_over_recovery(catalog, current, table, now_ms, change);
     if (rc == 0)
         rc = pl_schema_carry_over_migrations(catalog, current, table, now_ms, change, why);
+    if (rc == 0)
+        rc = pl_schema_check_overlap(current, table, why);
     if (rc == 0)
         rc = pl_schema_compare(current, table, &same);
     if (rc != 0 || (same_code && same)) {
@@ -771,7 +776,7 @@ int pl_schema_rebuild_computed(struct pl_catalog *catalog, const struct pl_table
             continue;
         is_changed = true;
         /* With a rebuild, a first backfill would pass for a refill, which has counted the values of all items. */
-        if (index->is_unique && !pl_index_has_all_counts(index)) {
+        if (index->has_claims || (index->is_unique && !pl_index_has_all_counts(index))) {
             rc = restart_index(catalog, index, change);
         } else {
             index->rebuild_id = pl_catalog_draw_id(catalog, change);

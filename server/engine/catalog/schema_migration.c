@@ -112,13 +112,35 @@ const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *cur
     return find_removed(current, previous, table);
 }
 
-/* A change of a table draws the ids of its indexes before that of its migrations. */
+/*
+ * A change of a table draws the ids of its indexes before that of its migrations. An index with claims refuses new values until it is
+ * filled, so it never waits. It meets a migration only after a restore or a salvage.
+ */
 bool pl_schema_index_follows_migration(const struct pl_table *table, const struct pl_index *index)
 {
     uint32_t fill_id = pl_index_fill_id(index), migration_id = pl_table_migration_id(table);
 
-    return fill_id != 0 && migration_id != 0 &&
+    return fill_id != 0 && migration_id != 0 && !index->has_claims &&
            (fill_id < migration_id || index->projection == PL_PROJECT_FUNCTION);
+}
+
+int pl_schema_check_overlap(const struct pl_table *current, const struct pl_table *table,
+                            struct pl_reason *why)
+{
+    for (uint32_t i = 0; i < table->index_count && pl_table_migration_id(table) != 0; i++) {
+        const struct pl_index *index = &table->indexes[i], *old = pl_table_index(current, index->name);
+        bool is_new = old == NULL || old->id != index->id ||
+                      pl_table_migration_id(current) != pl_table_migration_id(table);
+
+        if (index->has_claims && index->state == PL_INDEX_BACKFILLING && is_new)
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "indexes.%.*s: a unique index cannot be filled while the migration %.*s of %.*s "
+                "runs: load one of them first, and the other when that has finished",
+                NAME(index->name), NAME(table->migrations[table->migration_count - 1].name),
+                NAME(table->name));
+    }
+    return 0;
 }
 
 /* Nodes of 0.6.0 fill the index at once while the catalog lacks the feature, and all groups must agree. */

@@ -35,6 +35,10 @@ const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *cur
 /** True if the index would be filled from items of the old shape: it came with an unfinished migration, or has a new function. */
 bool pl_schema_index_follows_migration(const struct pl_table *table, const struct pl_index *index);
 
+/** PL_EINVALID if the change from `current` to `table` lets a migration overlap with the fill of a unique global index. */
+int pl_schema_check_overlap(const struct pl_table *current, const struct pl_table *table,
+                            struct pl_reason *why);
+
 /** pl_index_fill_id(), but 0 while the index waits for a migration. All groups must agree on that, so it needs a feature. */
 uint32_t pl_schema_due_fill_id(const struct pl_catalog *catalog, const struct pl_table *table,
                                const struct pl_index *index);

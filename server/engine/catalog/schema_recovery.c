@@ -689,7 +689,7 @@ static int restore(const struct recovery *r)
         rc = cut(r, source, target);
     /* The items may be from before a unique index was complete, so a backfill must look for duplicates. */
     for (uint32_t i = 0; rc == 0 && i < target->index_count; i++)
-        if (target->indexes[i].is_unique)
+        if (target->indexes[i].is_unique || target->indexes[i].has_claims)
             target->indexes[i].state = PL_INDEX_BACKFILLING;
     if (rc == 0)
         rc = pl_schema_create(r->catalog, target, 0, r->now_ms, r->change, pl_operation_why(r->op));

@@ -1,6 +1,7 @@
 add_library(pl_engine_execute STATIC
   admission.c
   call_queue.c
+  claim_fill.c
   claims.c
   cold.c
   commit.c
@@ -18,6 +19,7 @@ add_library(pl_engine_execute STATIC
   kept.c
   lock.c
   lock_table.c
+  lookup.c
   migrate.c
   migration_record.c
   peek.c

@@ -275,3 +275,10 @@ int pl_filter_check_answer(struct pl_snapshot *snapshot, struct pl_operation *ge
         return rc;
     return refuse(get, name, question.index);
 }
+
+bool pl_read_filters_computed(const struct pl_operation *op)
+{
+    return op->plan.filter != NULL && op->plan.index != NULL &&
+           op->plan.index->projection == PL_PROJECT_FUNCTION &&
+           (!op->plan.walk.fetches_item || op->asked.walk.filters_entries);
+}

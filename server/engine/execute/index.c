@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/index.h"
 
+#include "engine/execute/claim_fill.h"
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
@@ -262,7 +263,8 @@ int pl_index_route_entry(const struct pl_index_work *work, const struct pl_index
             return rc;
     }
     if (queued)
-        pl_outbox_put_entry(work->queued, place, after);
+        pl_outbox_put_entry(work->queued, place, after,
+                            index->has_claims && claims_follow_entries(work, index));
     else
         pl_change_count(work->change, pl_get_be16(place->key.data), index->id,
                         (after != NULL) - (before != NULL), (int64_t)new_bytes - old_bytes);
@@ -417,6 +419,12 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
                       const struct pl_item *before, const struct pl_item *after,
                       struct pl_index_local_bytes *local, struct pl_reason *why)
 {
+    if (index->has_claims && index->state != PL_INDEX_ACTIVE && work->claims != NULL && after != NULL) {
+        int rc = pl_claim_fill_admit(work, index, before, after, why);
+
+        if (rc != 0)
+            return rc;
+    }
     if (index->vector != NULL && before != NULL && after != NULL &&
         pl_vector_entry_is_same(index, *before, *after))
         return 0;

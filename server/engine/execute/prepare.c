@@ -3,6 +3,7 @@
 
 #include "engine/execute/index.h"
 #include "engine/execute/index_vector.h"
+#include "engine/execute/lookup.h"
 #include "engine/records/place.h"
 #include "engine/records/version.h"
 #include "model/exceeded.h"
@@ -470,12 +471,14 @@ int pl_prepare_table(struct pl_operation *op, const struct pl_tables *tables)
 
 int pl_prepare_keys(struct pl_operation *op, uint32_t partition_count)
 {
-    int rc = prepare_by_name(op);
+    bool is_lookup = pl_operation_is_lookup(op);
+    int rc = is_lookup ? pl_lookup_prepare(op, partition_count) : prepare_by_name(op);
 
     if (rc == PL_EINVALID && pl_prepare_names_causes(op) && is_about_keys(op))
         return name_keys(op);
     /* A walk finds its place as it starts. */
-    return rc != 0 || op->name == PL_OP_QUERY || op->name == PL_OP_SCAN || op->name == PL_OP_SEARCH
+    return rc != 0 || is_lookup || op->name == PL_OP_QUERY || op->name == PL_OP_SCAN ||
+                   op->name == PL_OP_SEARCH
                ? rc
                : find_place(op, op->plan.table, partition_count);
 }

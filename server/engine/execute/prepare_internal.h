@@ -11,6 +11,7 @@
  *     prepare.c           against the table: reads and writes of one item, batches
  *     prepare_walk.c      against the table: queries and scans
  *     prepare_search.c    searches of vector indexes
+ *     lookup.c            gets by a unique value
  */
 
 /* Beginnings of DynamoDB's sentences, and the arguments of "%.*s". */

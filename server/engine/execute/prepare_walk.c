@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/prepare_internal.h"
 
+#include "engine/execute/lookup.h"
 #include "model/matched_words.h"
 
 #define BAD_STARTING_KEY "The provided starting key is invalid"
@@ -360,6 +361,8 @@ int pl_prepare_walk(struct pl_operation *op)
 {
     int rc = find_index(op);
 
+    if (rc == 0 && op->asked.walk.claims != PL_CLAIMS_UNUSED)
+        rc = pl_lookup_check_index(op);
     if (rc == 0)
         rc = op->name == PL_OP_QUERY ? take_key_condition(op) : check_select(op);
     if (rc == 0 && op->plan.projection != NULL)

@@ -3,6 +3,7 @@
 
 #include "engine/execute/admission.h"
 #include "engine/execute/filter_check.h"
+#include "engine/execute/lookup.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
 #include "engine/records/front.h"
@@ -72,13 +73,16 @@ static inline int answer_get(struct pl_operation *op, const struct pl_item *item
 
 static int read_one(struct pl_read_context *context, struct pl_operation *op)
 {
-    struct pl_item item;
+    struct pl_item item, *found;
     int rc;
 
     if (pl_filter_check_question(op).len > 0)
         return pl_filter_check_answer(context->snapshot, op);
     rc = look_up(context, &op->plan.place, op->plan.read_set, &item);
-    return rc != 0 && rc != PL_ENOTFOUND ? rc : answer_get(op, rc == 0 ? &item : NULL);
+    found = rc == 0 ? &item : NULL;
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = pl_operation_is_lookup(op) ? pl_lookup_conclude(context, op, found) : 0;
+    return rc == 0 ? answer_get(op, found) : rc < 0 ? rc : 0;
 }
 
 int pl_read_fetched(struct pl_operation *get, struct pl_item item)
@@ -88,15 +92,6 @@ int pl_read_fetched(struct pl_operation *get, struct pl_item item)
     if (get->plan.read_set != NULL)
         pl_read_set_add_item(get->plan.read_set, &get->plan.place, found);
     return get->reply.rc = answer_get(get, found);
-}
-
-/* ---- filters on computed entries -------------------------------------------------------------------- */
-
-bool pl_read_filters_computed(const struct pl_operation *op)
-{
-    return op->plan.filter != NULL && op->plan.index != NULL &&
-           op->plan.index->projection == PL_PROJECT_FUNCTION &&
-           (!op->plan.walk.fetches_item || op->asked.walk.filters_entries);
 }
 
 /* ---- one row of a walk ------------------------------------------------------------------------------ */
@@ -237,6 +232,9 @@ static inline int give_row(struct walk *walk, struct pl_item item)
     struct pl_read_context *context = walk->context;
     int rc;
 
+    if (walk->asked->claims != PL_CLAIMS_UNUSED &&
+        (rc = pl_lookup_is_shared(context, op->plan.index, item)) != 1)
+        return rc;
     op->reply.count++;
     if (walk->asked->select == PL_SELECT_COUNT || op->row == NULL)
         return 0;
@@ -883,7 +881,8 @@ int pl_read(struct pl_read_context *context, struct pl_operation *op)
     struct pl_reason why;
     /* A page is admitted once, by the first group that reads for it. */
     bool is_admitted = op->asked.is_free || (op->name == PL_OP_SCAN && op->asked.walk.read_bytes > 0);
-    int rc = is_admitted ? 0 : pl_admission_read(op->plan.table, op->plan.index, &context->clock, &why);
+    const struct pl_index *index = op->name == PL_OP_GET ? NULL : op->plan.index;
+    int rc = is_admitted ? 0 : pl_admission_read(op->plan.table, index, &context->clock, &why);
 
     if (rc != 0)
         return pl_operation_fail(op, rc, &why);

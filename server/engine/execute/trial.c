@@ -2,6 +2,7 @@
 #include "engine/execute/trial.h"
 
 #include "engine/execute/computed_index.h"
+#include "engine/execute/lookup.h"
 #include "engine/execute/unique.h"
 #include "engine/script/diagnostics/rules.h"
 
@@ -109,20 +110,24 @@ struct pl_trial_value {
     struct pl_key key;
 };
 
-static int find_duplicate(const struct visit *v, const struct pl_index *index, const struct pl_place *entry,
-                          struct pl_index_trial *found)
+static int find_duplicate(const struct visit *v, const struct pl_index *index,
+                          const struct pl_index_entry *entry, struct pl_index_trial *found)
 {
+    struct pl_bytes sort_key = index->keys.sort_count > 0 ? index->keys.sort[0].name : pl_str("");
     struct pl_trial_value *value = pl_arena_alloc(&v->trial->arena, sizeof *value);
     struct pl_reason why;
-    int rc = value == NULL ? PL_ENOMEM : pl_unique_key(index, entry, &value->key);
+    int rc = value == NULL       ? PL_ENOMEM
+             : index->has_claims ? pl_lookup_claim_key(index, 1, entry->item, &value->key)
+                                 : pl_unique_key(index, &entry->place, &value->key);
 
     if (rc != 0)
         return rc;
     for (const struct pl_trial_value *other = found->values; other != NULL; other = other->next) {
         if (!pl_bytes_equal(pl_key_view(&other->key), pl_key_view(&value->key)))
             continue;
-        pl_reason_set(&why, 0, "the unique index %.*s would have several items with this %.*s and %.*s",
-                      NAME(index->name), NAME(index->keys.partition[0].name), NAME(index->keys.sort[0].name));
+        pl_reason_set(&why, 0, "the unique index %.*s would have several items with this %.*s%s%.*s",
+                      NAME(index->name), NAME(index->keys.partition[0].name), sort_key.len > 0 ? " and " : "",
+                      NAME(sort_key));
         count(v, &found->duplicates, &why);
         return 0;
     }
@@ -132,7 +137,7 @@ static int find_duplicate(const struct visit *v, const struct pl_index *index, c
 }
 
 /* A rebuild counts an item's new value only when it reaches the item. A migration's writes are checked like any others. */
-static int try_unique(const struct visit *v, const struct pl_index *index, const struct pl_place *entry,
+static int try_unique(const struct visit *v, const struct pl_index *index, const struct pl_index_entry *entry,
                       struct pl_index_trial *found)
 {
     const struct pl_index *old = find_old_index(v->trial->before, index);
@@ -142,7 +147,7 @@ static int try_unique(const struct visit *v, const struct pl_index *index, const
     if (rc != 0 || old == NULL || old->id != index->id || !pl_bytes_equal(v->old.bytes, v->new.bytes))
         return rc;
     rc = find_old_entry(v, old, &old_entry);
-    found->pauses_unique |= rc == PL_ENOTFOUND || (rc == 0 && !pl_place_equal(&old_entry, entry));
+    found->pauses_unique |= rc == PL_ENOTFOUND || (rc == 0 && !pl_place_equal(&old_entry, &entry->place));
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
@@ -191,8 +196,8 @@ static int try_index(const struct visit *v, const struct pl_index *index, struct
     else if (rc != 0)
         explain_absence(index, v->new, &why);
     found->indexed += rc == 0;
-    if (rc == 0 && index->is_unique)
-        return try_unique(v, index, &entry.place, found);
+    if (rc == 0 && (index->is_unique || index->has_claims))
+        return try_unique(v, index, &entry, found);
     if (rc != 0 && (rc = find_old_entry(v, find_old_index(v->trial->before, index), &entry.place)) == 0)
         count(v, &found->dropped, &why);
     return rc == PL_ENOTFOUND ? 0 : rc;

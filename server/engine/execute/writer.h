@@ -51,6 +51,8 @@ struct pl_writer {
      */
     int (*expire_later)(struct pl_writer *writer, const struct pl_table *table, struct pl_item keys,
                         uint64_t *count);
+    /** Let a backfill's next step, and the report of its end, wait until all index entries that are queued now have arrived. */
+    void (*await_queues)(struct pl_writer *writer);
     void *state;
 };
 

@@ -462,7 +462,7 @@ static int search_duplicates(struct pl_backfill *job, struct pl_writer *writer)
     const struct pl_table *table = pl_tables_find_stored(writer->catalog->tables, job->walk.space.id);
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);
 
-    if (index == NULL || !index->is_unique)
+    if (index == NULL || (!index->is_unique && !index->has_claims))
         return PL_STEP_FINISHES;
     return pl_duplicate_search_step(&job->duplicates, writer, table, index, job->options.left_out);
 }

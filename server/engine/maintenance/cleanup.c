@@ -5,6 +5,7 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
+#include "engine/records/claim.h"
 #include "engine/records/counters.h"
 #include "engine/records/version.h"
 #include "model/record.h"
@@ -94,7 +95,9 @@ static enum pl_key_kind next_kind(enum pl_key_kind kind)
         return PL_KIND_ADDITION_MARK;
     if (kind == PL_KIND_LOCAL_INDEX)
         return PL_KIND_UNIQUE;
-    if (kind == PL_KIND_UNIQUE || kind == PL_KIND_GLOBAL_INDEX)
+    if (kind == PL_KIND_GLOBAL_INDEX)
+        return PL_KIND_CLAIM;
+    if (kind == PL_KIND_UNIQUE || kind == PL_KIND_CLAIM)
         return PL_KIND_INDEX_PLACE;
     return kind == PL_KIND_VERSION ? PL_KIND_CHANGED : kind == PL_KIND_CHANGED ? PL_KIND_REGION : 0;
 }
@@ -112,10 +115,12 @@ static void next_partition(struct pl_walk *walk)
 static void clear_count(const struct pl_walk *walk, const struct pl_writer *writer, struct pl_buf *change)
 {
     uint16_t partition = (uint16_t)walk->partition;
-    struct pl_count count = pl_counters_sum(writer->counters, walk->space.id, partition, partition);
+    bool is_claim = walk->space.kind == PL_KIND_CLAIM;
+    uint32_t id = is_claim ? pl_claim_shared_id(walk->space.id) : walk->space.id;
+    struct pl_count count = pl_counters_sum(writer->counters, id, partition, partition);
 
-    if (is_counted(walk->space.kind))
-        pl_change_count(change, partition, walk->space.id, -count.items, -count.size_bytes);
+    if (is_claim ? count.items != 0 : is_counted(walk->space.kind))
+        pl_change_count(change, partition, id, -count.items, -count.size_bytes);
 }
 
 /* Takes `change`. `rc` is the result of making it. */

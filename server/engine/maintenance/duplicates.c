@@ -37,6 +37,15 @@ static int await_locks(struct pl_duplicate_search *search, const struct pl_lock_
     return PL_STEP_AWAITS_BATCH;
 }
 
+static int await_queues(struct pl_duplicate_search *search, struct pl_writer *writer)
+{
+    if (search->has_awaited_queues)
+        return PL_STEP_FINISHES;
+    search->has_awaited_queues = true;
+    writer->await_queues(writer);
+    return PL_STEP_AWAITS_BATCH;
+}
+
 static void add_to_list(const struct step *s, const char *key, const char *value, uint64_t count)
 {
     struct pl_reason text;
@@ -127,6 +136,8 @@ int pl_duplicate_search_step(struct pl_duplicate_search *search, struct pl_write
     search->walk.space = (struct pl_keyspace){ PL_KIND_LOCAL_INDEX, index->id, writer->partition_count };
     if (search->waits_done < WAITS)
         return await_locks(search, writer->locks);
+    if (index->has_claims)
+        return await_queues(search, writer);
     if (pl_walk_is_over(&search->walk))
         return search->found == 0 ? PL_STEP_FINISHES : report(&s);
     rc = pl_writer_owns(writer, search->walk.partition) ? search_partition(&s) : PL_ENOTFOUND;

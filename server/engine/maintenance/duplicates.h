@@ -13,10 +13,13 @@
  * Once all items have their entries, no new write can add a duplicate. A transaction across groups that is already prepared still can.
  * If it is older than the index, it has not even locked its values, so another may be prepared with the same ones until it is
  * resolved. Therefore the walk first waits twice for the transactions that hold locks.
+ *
+ * A global index needs no walk, because its shared values are counted (engine/records/claim.h). Its fill ends when those transactions
+ * are resolved, and all entries have arrived that they, the backfill and other writes have queued.
  */
 struct pl_duplicate_search {
     uint32_t waits_done;
-    bool is_waiting;
+    bool is_waiting, has_awaited_queues;
     struct pl_priority awaited; /* the youngest transaction of the present wait */
     struct pl_walk walk;
     uint64_t found; /* entries */

@@ -4,15 +4,17 @@
 #include "engine/catalog/catalog.h"
 #include "engine/records/bucket.h"
 #include "engine/records/change.h"
+#include "engine/records/claim.h"
 
 enum { KIND_AT = 2, ID_AT = 3 };
 
-static bool has_index(const struct pl_table *table, uint32_t id)
+/* NULL: it was dropped. */
+static const struct pl_index *index_of(const struct pl_table *table, const struct pl_outbox_entry *entry)
 {
     for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
-        if (table->indexes[i].id == id)
-            return true;
-    return false;
+        if (table->indexes[i].id == pl_get_be32(entry->place.key.data + ID_AT))
+            return &table->indexes[i];
+    return NULL;
 }
 
 /* The source does not know what is here, so the counts are derived from that. */
@@ -24,8 +26,22 @@ static void count(struct pl_buf *change, uint16_t target, const struct pl_outbox
         (int64_t)(entry->has_item ? entry->item.size_bytes : 0) - (old != NULL ? old->size_bytes : 0));
 }
 
-static int write_entry(struct pl_writer *writer, uint16_t target, const struct pl_outbox_entry *entry,
-                       struct pl_buf *change)
+static int change_claim(struct pl_writer *writer, const struct pl_table *table,
+                        const struct pl_outbox_entry *entry, struct pl_buf *change)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_claim_change owner;
+    int rc =
+        pl_claim_change_of(table, index_of(table, entry), &entry->place, entry->has_item, &arena, &owner);
+
+    if (rc == 0)
+        rc = pl_claim_apply(writer->view, &owner, &arena, change, NULL);
+    pl_arena_deinit(&arena);
+    return rc;
+}
+
+static int write_entry(struct pl_writer *writer, const struct pl_table *table, uint16_t target,
+                       const struct pl_outbox_entry *entry, struct pl_buf *change)
 {
     const struct pl_item *item = entry->has_item ? &entry->item : NULL;
     struct pl_item old = { 0 };
@@ -34,7 +50,10 @@ static int write_entry(struct pl_writer *writer, uint16_t target, const struct p
     if (rc != 0 && (rc != PL_ENOTFOUND || item == NULL))
         return rc == PL_ENOTFOUND ? 0 : rc;
     count(change, target, entry, rc == 0 ? &old : NULL);
-    return pl_place_set(&entry->place, writer->view, item, &writer->evaluator->scratch, change);
+    rc =
+        entry->changes_claim && entry->has_item != (rc == 0) ? change_claim(writer, table, entry, change) : 0;
+    return rc != 0 ? rc
+                   : pl_place_set(&entry->place, writer->view, item, &writer->evaluator->scratch, change);
 }
 
 /* An item may have a thousand entries in one bucket. So those that follow `entry` in `in` are taken too, and it is written once. */
@@ -87,15 +106,15 @@ int pl_outbox_apply(struct pl_leader_turn *turn, struct pl_outbox_pair pair, uin
         const char *key = entry.place.key.data;
 
         pl_fields_require(&in, pl_get_be16(key) == pair.target && key[KIND_AT] == PL_KIND_GLOBAL_INDEX);
-        if (in.failed || !has_index(table, pl_get_be32(key + ID_AT)))
-            continue; /* it was dropped */
+        if (in.failed || index_of(table, &entry) == NULL)
+            continue;
         rc = append(turn, pair.target, grows, change);
         if (rc == 0)
             rc = entry.has_item ? turn->space_error : 0;
         grows = entry.has_item;
         if (rc == 0)
-            rc = entry.place.full.len == 0
-                     ? write_entry(&turn->writer, pair.target, &entry, change)
+            rc = entry.place.full.len == 0 || entry.changes_claim
+                     ? write_entry(&turn->writer, table, pair.target, &entry, change)
                      : write_bucket(&turn->writer, pair.target, entry, &in, &grows, change);
     }
     if (rc != 0 || in.failed)

@@ -3,6 +3,7 @@
 #define PL_ENGINE_RECORDS_CLAIM_H
 
 #include "base/fields.h"
+#include "engine/records/counters.h"
 #include "engine/records/place.h"
 #include "model/table.h"
 
@@ -29,6 +30,15 @@ void pl_claim_key(struct pl_key *out, const struct pl_index *index, uint32_t par
 static inline uint32_t pl_claim_shared_id(uint32_t index_id)
 {
     return index_id | UINT32_C(1) << 31;
+}
+
+/** That counter for the partitions from `first` to `last`. 0 for an index that is not unique, or is still being filled. */
+static inline int64_t pl_claim_count_shared(struct pl_counters *counters, const struct pl_index *index,
+                                            uint16_t first, uint16_t last)
+{
+    return index->has_claims && index->state == PL_INDEX_ACTIVE
+               ? pl_counters_sum(counters, pl_claim_shared_id(index->id), first, last).items
+               : 0;
 }
 
 /** PL_ECORRUPT. */

@@ -4,6 +4,7 @@
 #include "engine/records/change.h"
 
 enum { OTHER_AT = 7, NUMBER_AT = 9, INBOX_KEY_BYTES = NUMBER_AT, ID_AT = 3 };
+enum { CHANGES_CLAIM = 2 }; /* no item field begins with this byte */
 
 static void begin_key(uint8_t *key, enum pl_key_kind kind, uint16_t partition, uint16_t other)
 {
@@ -80,10 +81,13 @@ int pl_outbox_is_needed(const struct pl_outbox_routes *routes, const struct pl_w
 
 /* ---- entries ------------------------------------------------------------------------------------------ */
 
-void pl_outbox_put_entry(struct pl_buf *entries, const struct pl_place *place, const struct pl_item *item)
+void pl_outbox_put_entry(struct pl_buf *entries, const struct pl_place *place, const struct pl_item *item,
+                         bool changes_claim)
 {
     pl_fields_put_sized(entries, place->key);
     pl_fields_put_sized(entries, place->full);
+    if (changes_claim)
+        pl_fields_put(entries, CHANGES_CLAIM, 1);
     pl_item_field_put(entries, item);
 }
 
@@ -93,6 +97,8 @@ bool pl_outbox_take_entry(struct pl_fields *in, struct pl_outbox_entry *out)
         return false;
     out->place.key = pl_fields_take_sized(in);
     out->place.full = pl_fields_take_sized(in);
+    out->changes_claim = pl_fields_remain(in) && in->rest.data[0] == CHANGES_CLAIM;
+    (void)pl_fields_take_bytes(in, out->changes_claim);
     out->has_item = pl_item_field_take(in, &out->item);
     pl_fields_require(in, out->place.key.len > PL_KEY_PREFIX_BYTES && out->place.key.len <= PL_KEY_BYTES_MAX);
     return !in->failed;

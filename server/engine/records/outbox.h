@@ -13,7 +13,7 @@
  *     OUTBOX   source ▸ kind ▸ 0 u32 ▸ target u16 ▸ 0 u64        ─▸ drawn u64 ▸ removed u64 ▸ bytes u64
  *              source ▸ kind ▸ 0 u32 ▸ target u16 ▸ number u64   ─▸ table id u32 ▸ entries
  *     INBOX    target ▸ kind ▸ 0 u32 ▸ source u16                ─▸ the last number applied u64
- *     entry    length u32 ▸ key ▸ length u32 ▸ full key ▸ item (item_field.h; absent: delete the entry)
+ *     entry    length u32 ▸ key ▸ length u32 ▸ full key ▸ 2 u8, only with `changes_claim` ▸ item (item_field.h; absent: delete)
  *
  * Keys are big-endian, and values little-endian. A queue holds the numbers after `removed`, up to `drawn`.
  */
@@ -56,10 +56,12 @@ struct pl_outbox_entry {
     struct pl_place place;
     bool has_item;
     struct pl_item item;
+    bool changes_claim; /* if it is really added or removed. Its write has not changed the claim (claim.h) */
 };
 
 /** `item` is NULL for a delete. */
-void pl_outbox_put_entry(struct pl_buf *entries, const struct pl_place *place, const struct pl_item *item);
+void pl_outbox_put_entry(struct pl_buf *entries, const struct pl_place *place, const struct pl_item *item,
+                         bool changes_claim);
 /** False at the end, or if `in` fails. `out` has views. */
 bool pl_outbox_take_entry(struct pl_fields *in, struct pl_outbox_entry *out);
 

@@ -2,6 +2,7 @@
 #include "engine/shard/backup_orphans.h"
 
 #include "base/fields.h"
+#include "engine/records/claim.h"
 #include "engine/shard/features.h"
 #include "storage/store/discards.h"
 
@@ -19,7 +20,7 @@ static void reserve_id(struct pl_catalog *catalog, uint32_t id)
 
 static int reserve_counted_id(void *catalog, const struct pl_count *count)
 {
-    reserve_id(catalog, count->id);
+    reserve_id(catalog, count->id & ~pl_claim_shared_id(0));
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
+#include "engine/records/claim.h"
 #include "engine/records/token.h"
 #include "engine/shard/backup_losses.h"
 #include "engine/shard/backup_orphans.h"
@@ -279,6 +280,18 @@ static int salvage_partition(const struct pl_backup_salvage *salvage, uint16_t p
 
 /* ---- what is derived from items ---- */
 
+/* A part of a transaction may be the change of a claim. */
+static bool may_lack_claims(const struct pl_shard *shard, const struct pl_index *index)
+{
+    bool lacks = is_affected(shard, PL_KIND_CLAIM, index->id) ||
+                 is_affected(shard, PL_KIND_HEAD, pl_claim_shared_id(index->id));
+
+    for (uint32_t p = 0; p < shard->partition_count && shard->may_lack_partitions; p++)
+        lacks = lacks || may_lack(shard, (uint16_t)p, PL_KIND_LOCK, 0) ||
+                may_lack(shard, (uint16_t)p, PL_KIND_COMMIT, 0);
+    return lacks;
+}
+
 static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *table)
 {
     if (table->backup.kind != PL_BACKUP_NONE || (table->index_count == 0 && table->expiry_id == 0))
@@ -289,6 +302,7 @@ static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *t
         if (is_affected(shard, index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id) ||
             is_affected(shard, PL_KIND_INDEX_PLACE, index->id) ||
             (index->is_unique && is_affected(shard, PL_KIND_UNIQUE, index->id)) ||
+            (index->has_claims && may_lack_claims(shard, index)) ||
             is_affected(shard, PL_KIND_HEAD, index->id))
             return true;
     }

@@ -60,6 +60,16 @@ static int stop_fill(struct pl_writer *writer, uint32_t fill_id)
     return rc != 0 ? rc : change_catalog(writer, pl_schema_stop_fill(&next, fill_id, &bytes), &next, &bytes);
 }
 
+static void await_queues(struct pl_writer *writer)
+{
+    struct pl_shard *shard = writer->state;
+
+    if (!shard->crosses_groups)
+        return;
+    pl_shard_touch_queues(shard);
+    pl_shard_end_backfill_step(shard);
+}
+
 void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes body)
 {
     struct pl_writer writer = pl_shard_writer(shard);
@@ -96,6 +106,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .change_catalog = change_catalog,
                                .stop_fill = stop_fill,
                                .expire_later = expire_later,
+                               .await_queues = await_queues,
                                .state = shard };
 }
 

@@ -164,7 +164,8 @@ static bool keeps_index(const struct pl_table *table, const struct pl_index *old
 {
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].id == old->id)
-            return table->indexes[i].is_unique || !old->is_unique;
+            return (table->indexes[i].is_unique || !old->is_unique) &&
+                   (table->indexes[i].has_claims || !old->has_claims);
     return false;
 }
 

@@ -298,7 +298,8 @@ static void note_key(struct pl_parked_calls *parked, struct pl_bytes key)
 {
     int kind = key.len < PL_KEY_KIND_BYTES ? 0 : (uint8_t)key.data[PL_KEY_KIND_BYTES - 1];
 
-    if ((kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX) && key.len >= PL_KEY_PREFIX_BYTES)
+    if ((kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_CLAIM) &&
+        key.len >= PL_KEY_PREFIX_BYTES)
         pl_watches_mark_key(&parked->watches, key);
     else if (kind == PL_KIND_TOKEN && key.len >= PL_KEY_PREFIX_BYTES)
         note_token(parked, pl_get_be64(key.data + PL_KEY_SPACE_BYTES));

@@ -1,9 +1,10 @@
 add_library(pl_engine_verify STATIC
   verify.c
-  verify_unique.c
+  verify_claims.c
   verify_groups.c
   verify_history.c
   verify_stream.c
   verify_trigger.c
+  verify_unique.c
   verify_versions.c)
 target_link_libraries(pl_engine_verify PUBLIC pl_engine_execute)

@@ -3,6 +3,7 @@ add_library(pl_node_procedure STATIC
   fetch.c
   guesses.c
   live_read.c
+  lookup.c
   migrated.c
   page.c
   page_hits.c

@@ -610,6 +610,30 @@ static int run_scan(struct pl_executor *executor, struct pl_table *table, struct
     return rc != 0 ? rc : check_scan(executor, scan, &bound);
 }
 
+/* A first lookup finds the item to migrate. A migration never changes the value. */
+static int migrate_owner(struct pl_executor *executor, struct pl_operation *lookup)
+{
+    struct pl_operation trial, get;
+    int rc;
+
+    if (find_migrating(executor, lookup) == NULL)
+        return 0;
+    lookup->asked.needs_leader = true;
+    pl_operation_init(&trial, PL_OP_GET);
+    trial.asked.table_name = lookup->asked.table_name;
+    trial.asked.item = lookup->asked.item;
+    trial.asked.walk = lookup->asked.walk;
+    trial.asked.needs_leader = true;
+    rc = pl_executor_run(executor, &trial) != 0 ? fail(lookup, &trial) : 0;
+    if (rc == 0 && trial.reply.has_item) {
+        rc = pl_fetch_init_get(&get, trial.plan.table, trial.reply.item);
+        rc = rc != 0 ? pl_operation_fail(lookup, rc, NULL) : migrate_parts(executor, &get, 1, lookup);
+        pl_operation_deinit(&get);
+    }
+    pl_operation_deinit(&trial);
+    return rc;
+}
+
 int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *request)
 {
     enum pl_operation_name name = request->name;
@@ -618,6 +642,8 @@ int pl_migrate_and_run(struct pl_executor *executor, struct pl_operation *reques
                                  : NULL;
     bool of_index = request->asked.walk.index_name.len > 0;
 
+    if (pl_operation_is_lookup(request))
+        return migrate_owner(executor, request) != 0 ? request->reply.rc : pl_executor_run(executor, request);
     if ((name == PL_OP_GET || name == PL_OP_BATCH_GET || name == PL_OP_TRANSACT_GET) &&
         pl_migrate_items_of(executor, request) != 0)
         return request->reply.rc;

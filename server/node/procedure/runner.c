@@ -9,6 +9,7 @@
 #include "model/refusal.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/guesses.h"
+#include "node/procedure/lookup.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/page.h"
 #include "node/procedure/run_lock.h"
@@ -145,8 +146,7 @@ static int dry_run(struct pl_runner *runner, struct pl_operation *request, struc
     return rc != 0 ? rc : request->reply.rc;
 }
 
-/* Make all buffered writes of this write's item final, as a get of it would. */
-static int settle(struct pl_runner *runner, struct pl_operation *request, const struct pl_operation *write)
+int pl_runner_settle(struct pl_runner *runner, struct pl_operation *request, const struct pl_operation *write)
 {
     struct pl_operation get;
     int rc;
@@ -191,7 +191,7 @@ static int combine_updates(struct pl_runner *runner, struct pl_arena *arena, str
     while (rc >= 0 && pl_write_buffer_find_repeat(buffer, &repeat)) {
         rc = pl_write_buffer_combine(buffer, arena, repeat);
         if (rc == 0)
-            rc = settle(runner, request, &buffer->writes[repeat.later]);
+            rc = pl_runner_settle(runner, request, &buffer->writes[repeat.later]);
     }
     if (rc >= 0)
         return 0;
@@ -199,15 +199,10 @@ static int combine_updates(struct pl_runner *runner, struct pl_arena *arena, str
     return rc;
 }
 
-static struct pl_arena *arena_of(struct pl_runner *runner)
-{
-    return runner->options.arena != NULL ? runner->options.arena : &runner->arena;
-}
-
 static int add_to_buffer(struct pl_runner *runner, struct pl_operation *request, struct pl_operation *write,
                          const struct pl_item *image, struct pl_call_site site)
 {
-    struct pl_arena *arena = arena_of(runner);
+    struct pl_arena *arena = pl_runner_arena(runner);
     int rc = make_room(runner, request, write, image);
 
     if (rc == 0)
@@ -375,7 +370,7 @@ static int add_entries(struct pl_runner *runner, struct pl_result_page *page, co
     int rc = tails == NULL ? PL_ENOMEM : pl_result_page_add_and_locate(page, items, count, tails);
 
     for (uint32_t i = 0; i < count && rc == 0; i++)
-        rc = pl_write_buffer_note_entry(&runner->buffer, arena_of(runner), positions[i],
+        rc = pl_write_buffer_note_entry(&runner->buffer, pl_runner_arena(runner), positions[i],
                                         page->parsed.plan.index->id, tails[i]);
     return rc;
 }
@@ -392,7 +387,7 @@ static int replace_rows(struct pl_runner *runner, struct pl_result_page *page, c
         return PL_ENOMEM;
     for (uint32_t i = count; i-- > 0;) {
         const struct pl_operation *write = &runner->buffer.writes[positions[i]];
-        int rc = settle(runner, page->request, write);
+        int rc = pl_runner_settle(runner, page->request, write);
 
         if (rc != 0)
             return rc;
@@ -522,6 +517,15 @@ static int run_text_search(struct pl_runner *runner, struct pl_operation *search
     return rc;
 }
 
+static int run_lookup(struct pl_runner *runner, struct pl_operation *get)
+{
+    int rc = wait_for_earlier_commits(runner, get);
+
+    if (rc == 0)
+        rc = pl_runner_look_up(runner, get);
+    return rc != 0 ? rc : check_read_set(runner, get);
+}
+
 static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
 {
     uint32_t write_count = count_visible_writes(runner, walk);
@@ -572,7 +576,7 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
 {
     switch (request->name) {
     case PL_OP_GET:
-        return run_get(runner, request);
+        return pl_operation_is_lookup(request) ? run_lookup(runner, request) : run_get(runner, request);
     case PL_OP_BATCH_GET:
     case PL_OP_TRANSACT_GET:
         return run_gets(runner, request);

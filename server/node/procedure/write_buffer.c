@@ -295,6 +295,18 @@ void pl_write_buffer_find_collection(struct pl_write_buffer *buffer, const struc
             pl_buf_append(out, &at, sizeof at);
 }
 
+void pl_write_buffer_find_table(struct pl_write_buffer *buffer, const struct pl_table *table,
+                                struct pl_buf *out)
+{
+    const struct pl_write_chains *chains = link_up_to(buffer, PL_WRITES_OF_TABLE, buffer->count);
+
+    for (int32_t at = buffer->count == 0 ? -1 : pl_write_chains_find(chains, pl_key_hash(table->name));
+         at >= 0; at = chains->links[at].earlier)
+        if (buffer->writes[at].plan.table->id == table->id &&
+            !is_written_again(buffer, at, buffer->added_count))
+            pl_buf_append(out, &at, sizeof at);
+}
+
 /* ---- index entries ---------------------------------------------------------------------------------- */
 
 struct pl_known_entry {

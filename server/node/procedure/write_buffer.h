@@ -72,6 +72,10 @@ bool pl_write_buffer_has_table(struct pl_write_buffer *buffer, struct pl_bytes n
 void pl_write_buffer_find_collection(struct pl_write_buffer *buffer, const struct pl_table *table,
                                      struct pl_bytes pk, uint32_t added_count, struct pl_buf *out);
 
+/** The same for all writes so far, and for all items of a table. */
+void pl_write_buffer_find_table(struct pl_write_buffer *buffer, const struct pl_table *table,
+                                struct pl_buf *out);
+
 /** The positions of an update, and of the write of the same item just before it. */
 struct pl_write_repeat {
     uint32_t earlier, later;

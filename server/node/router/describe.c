@@ -20,10 +20,17 @@ static void add_progress(cJSON *to, const struct pl_description *d, uint32_t id)
 static void add_index(cJSON *to, const struct pl_description *d, uint32_t i)
 {
     const struct pl_index *index = &d->table->indexes[i];
+    int64_t shared = index->has_claims ? d->sizes[pl_describe_first_shared(d->table) + i].items : 0;
     cJSON *at = pl_json_add_named_object(to, index->name);
 
     pl_json_add_number(at, "id", index->id);
     add_counts(at, d->sizes[1 + i]);
+    if (pl_index_fill_id(index) == 0 && shared > 0) {
+        pl_json_add_text(at, "state", "duplicates");
+        pl_json_add_if_true(at, "readable", true);
+        pl_json_add_number(at, "duplicate_values", shared);
+        return;
+    }
     if (pl_index_fill_id(index) == 0 && !index->has_duplicates) {
         pl_json_add_text(at, "state", "active");
         return;

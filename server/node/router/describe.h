@@ -17,10 +17,16 @@ struct pl_description {
     int64_t now_ms; /* of the wall clock */
 };
 
-/** The table, then its indexes, and then the counters of its unfinished migration (engine/execute/migration_record.h), if it has one. */
-static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
+/** The sizes begin with the table, its indexes, and the counters of its unfinished migration (engine/execute/migration_record.h), if any. */
+static inline uint32_t pl_describe_first_shared(const struct pl_table *table)
 {
     return 1 + table->index_count + (pl_table_migration_id(table) != 0);
+}
+
+/** In a table with claims, the number of shared values of each index follows. */
+static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
+{
+    return pl_describe_first_shared(table) + (pl_table_has_claims(table) ? table->index_count : 0);
 }
 
 /**
@@ -33,6 +39,7 @@ static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
  *       "ttl_state": { "state": "on" | "filling" } }
  *
  * An index that is rebuilt in place is "backfilling" with "readable": true. A unique one that was stopped has the state "duplicates".
+ * So has a unique global one with shared values, which adds "readable": true and their number as "duplicate_values".
  * Incomplete sizes add "counts_incomplete": true. For model/recovery.h there are, where they apply:
  *
  *       "recovery": { "earliest_ms": ..., "latest_ms": ... },

@@ -188,7 +188,10 @@ static bool counts(int rc)
 
 static void note(struct pl_hot_keys *hot, const struct pl_operation *op, uint64_t now_ns)
 {
-    uint32_t id = op->plan.index != NULL && op->plan.index->global ? op->plan.index->id : op->plan.table->id;
+    bool is_of_index =
+        op->plan.index != NULL && op->plan.index->global &&
+        (op->name != PL_OP_GET || op->plan.place.key.data[PL_KEY_KIND_BYTES - 1] == PL_KIND_CLAIM);
+    uint32_t id = is_of_index ? op->plan.index->id : op->plan.table->id;
     uint64_t hash = pl_key_hash(op->plan.pk), weight = hot->period;
     struct keyspace *at = find(hot, id);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Answers DESCRIBE, TABLES and BACKUPS with the sizes and states that this replica has. describe.c writes the JSON. */
 #include "engine/execute/migration_record.h"
+#include "engine/records/claim.h"
 #include "node/router/describe.h"
 #include "node/router/internal.h"
 
@@ -30,6 +31,10 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
         sizes[i] = size_of(router, i == 0 ? table->id : table->indexes[i - 1].id, span);
     if (pl_table_migration_id(table) != 0)
         sizes[1 + table->index_count] = size_of(router, pl_table_migration_id(table), span);
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].has_claims)
+            sizes[pl_describe_first_shared(table) + i] =
+                size_of(router, pl_claim_shared_id(table->indexes[i].id), span);
     op->reply.keyspace_sizes = sizes;
     op->reply.keyspace_count = pl_describe_count_sizes(table);
     if (op->name == PL_OP_DESCRIBE && op->asked.run.epochs.len > 0 && op->asked.wants_metrics)

@@ -7,6 +7,7 @@
  *     (router.c: confirmation) ┄▸ term ─▸ owner ─▸ locks ─▸ read ─▸ same owner ─▸ same term
  */
 #include "engine/execute/dead_letter.h"
+#include "engine/execute/lookup.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_read.h"
 #include "engine/execute/search_partitions.h"
@@ -178,6 +179,8 @@ static int read_span(struct pl_router *router, struct pl_operation *op, const st
 {
     if (op->name == PL_OP_QUERY && (op->asked.consistent || locks != NULL))
         return read_pinned(router, op, locks);
+    if (op->asked.walk.claims == PL_CLAIMS_READ_OWNER)
+        return read_pinned(router, op, NULL); /* the item and its remembered entries are of one moment */
     if (op->name == PL_OP_SEARCH)
         return op->reply.rc; /* see search() in router.c */
     if (op->name == PL_OP_REGION_READ)
@@ -264,7 +267,7 @@ static int read_alone(struct pl_router *router, struct pl_operation *op)
 }
 
 /* Look at the term before, so that no rows are shown in vain, and afterwards, because only that proves anything. */
-static int read_since(struct pl_router *router, struct pl_operation *op, uint64_t term)
+static int read_in_term(struct pl_router *router, struct pl_operation *op, uint64_t term)
 {
     int rc;
 
@@ -279,6 +282,37 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
         return rc;
     op->reply.has_item = false;
     return pl_router_refuse_without_lead(router, op);
+}
+
+static int read_step(struct pl_router *router, struct pl_operation *op, uint64_t term)
+{
+    int rc = pl_prepare_keys(op, router->options.partition_count);
+
+    if (rc == 0)
+        rc = pl_router_refresh_snapshot(router);
+    return rc != 0 ? rc : read_in_term(router, op, term);
+}
+
+/* Both steps of a lookup. A further try is needed only if a write was applied between them. */
+static int look_up_value(struct pl_router *router, struct pl_operation *op, uint64_t term)
+{
+    enum { TRIES_MAX = 100 };
+    int rc = PL_ECONFLICT;
+
+    for (int i = 0; i < TRIES_MAX && rc == PL_ECONFLICT; i++) {
+        op->asked.walk.claims = PL_CLAIMS_FIND_OWNER;
+        rc = read_step(router, op, term);
+        if (rc == 0 && op->reply.has_item && (rc = pl_lookup_follow(op)) == 0)
+            rc = read_step(router, op, term);
+    }
+    op->asked.walk.claims = PL_CLAIMS_LOOKUP;
+    return rc == PL_ECONFLICT ? pl_lookup_give_up(op) : rc;
+}
+
+static int read_since(struct pl_router *router, struct pl_operation *op, uint64_t term)
+{
+    return op->asked.walk.claims == PL_CLAIMS_LOOKUP ? look_up_value(router, op, term)
+                                                     : read_in_term(router, op, term);
 }
 
 int pl_router_read(struct pl_router *router, struct pl_operation *op)

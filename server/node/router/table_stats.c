@@ -2,6 +2,7 @@
 #include "node/router/table_stats.h"
 
 #include "engine/execute/migration_record.h"
+#include "engine/records/claim.h"
 #include "model/json/json.h"
 #include "model/json/tree.h"
 
@@ -176,7 +177,9 @@ static void add_index(cJSON *to, const struct pl_index *index, struct pl_counter
     cJSON *at = pl_json_add_named_object(to, index->name);
 
     add_counts(at, counters, span, index->id);
-    pl_json_add_if_true(at, "has_duplicates", index->has_duplicates);
+    pl_json_add_if_true(at, "has_duplicates",
+                        index->has_duplicates ||
+                            pl_claim_count_shared(counters, index, span.first, span.last) > 0);
     add_left_out(at, left_out, index->id);
     add_throughput(at, index->allowances, clock);
     if (index->global)

@@ -52,6 +52,8 @@ static bool can_read_part(struct pl_direct_executor *direct, const struct pl_ope
         return false;
     if (is_own(direct, part))
         return !may_be_locked(direct->view, part) && !is_cold(direct, part);
+    if (pl_operation_is_lookup(part))
+        return false; /* it is never fetched ahead */
     if (is_of_global_index(part))
         pl_prefetch_miss(&direct->prefetch, direct->view->tables, part);
     return request->name != PL_OP_QUERY && request->name != PL_OP_TRANSACT_GET;

@@ -159,7 +159,8 @@ static int dispatch(struct run *run, struct pl_operation *request, struct pl_cal
     switch (request->name) {
     case PL_OP_QUERY:
         return read_rows(run, request);
-    case PL_OP_GET:
+    case PL_OP_GET: /* a lookup is never fetched ahead, and finds nothing here */
+        return pl_operation_is_lookup(request) ? prepare(run, request) : read_items(run, request, site);
     case PL_OP_BATCH_GET:
     case PL_OP_TRANSACT_GET:
         return read_items(run, request, site);

@@ -184,7 +184,7 @@ static bool get_fetched(struct pl_worker *worker, struct pl_operation *get, stru
 static bool read_fetched(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set,
                          bool of_global_index)
 {
-    if (!may_prefetch(worker, op))
+    if (!may_prefetch(worker, op) || pl_operation_is_lookup(op))
         return false;
     if (op->name == PL_OP_GET)
         return get_fetched(worker, op, read_set);
@@ -207,7 +207,7 @@ static bool reads_global_index(struct pl_executor *executor, const struct pl_ope
     const struct pl_table *table;
     const struct pl_index *index;
 
-    if (op->asked.walk.index_name.len == 0)
+    if (op->asked.walk.index_name.len == 0 || pl_operation_is_lookup(op))
         return false;
     table = pl_tables_find(executor->tables(executor), op->asked.table_name);
     index = table == NULL ? NULL : pl_table_index(table, op->asked.walk.index_name);

@@ -696,6 +696,7 @@ static int finish(struct pl_line_parser *p)
         return pl_line_expected(p, "WHERE and a key condition");
     op->asked.walk.descending = has(p, PL_CLAUSE_DESC);
     op->asked.consistent = has(p, PL_CLAUSE_CONSISTENT);
+    pl_operation_note_lookup(op);
     if (has(p, PL_CLAUSE_COUNT) || p->verb == &pl_verbs[PL_VERB_COUNT])
         op->asked.walk.select = PL_SELECT_COUNT;
     else if (op->asked.projection_text.len > 0)
@@ -717,6 +718,13 @@ static void take_fill(struct pl_line_parser *p)
 {
     if (*p->at == 'F' && (p->verb->clauses >> PL_CLAUSE_CONSISTENT & 1) != 0 && !p->batch_write)
         p->op->asked.is_fill = p->op->asked.waits_for_locks = pl_line_take_keyword(p, "FILL");
+}
+
+/* The same holds for this word. */
+static void take_duplicates(struct pl_line_parser *p)
+{
+    if (p->verb == &pl_verbs[PL_VERB_SCAN] && pl_line_take_keyword(p, "DUPLICATES"))
+        p->op->asked.walk.claims = PL_CLAIMS_DUPLICATES;
 }
 
 /* The last word of `text` is cut off, with the space after it. */
@@ -787,6 +795,7 @@ int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reaso
     p.at = pl_line_skip_space(p.at, p.end);
     if (p.at < p.end)
         take_fill(&p);
+    take_duplicates(&p);
     while (p.at < p.end) {
         rc = is_at_deadline(&p) ? take_deadline(&p) : pl_line_take_clause(&p);
         if (rc != 0)

@@ -28,10 +28,10 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_GET] = {
         .word = "GET", .kind = PL_VERB_OPERATION, .operation = PL_OP_GET,
-        .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_KEY },
+        .arguments = { PL_ARGUMENT_SOURCE, PL_ARGUMENT_KEY },
         .clauses = BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY), .flags = PL_VERB_PASSES_CACHE,
-        .grammar = "GET table {key} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY TOTAL|INDEXES]",
-        .summary = "read an item by its key; a bare OK means that it does not exist",
+        .grammar = "GET table[/index] {key} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY TOTAL|INDEXES]",
+        .summary = "read an item by its key, or by the value of a unique global index; a bare OK means that it does not exist",
         .example = "GET Messages {\"ChatID\":\"chat#123\",\"MsgID\":\"001\"} SELECT Text",
     },
     [PL_VERB_UPDATE] = {
@@ -69,7 +69,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "SCAN", .kind = PL_VERB_OPERATION, .operation = PL_OP_SCAN,
         .arguments = { PL_ARGUMENT_SOURCE },
         .clauses = BIT(SELECT) | BIT(COUNT) | BIT(SEGMENT) | PAGED, .flags = PL_VERB_PASSES_CACHE,
-        .grammar = "SCAN table[/index] [FILTER condition] [SELECT path, ... | COUNT] [LIMIT n] [SEGMENT i OF n] "
+        .grammar = "SCAN table[/index] [DUPLICATES] [FILTER condition] [SELECT path, ... | COUNT] [LIMIT n] [SEGMENT i OF n] "
                    "[AFTER {key}] [CONSISTENT] [NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES]",
         .summary = "read all items of a table or index, a page at a time",
         .example = "SCAN Messages FILTER contains(Text, \"Hello\") LIMIT 100",

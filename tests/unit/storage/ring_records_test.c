@@ -216,9 +216,9 @@ static void the_entries_of_an_outbox(void)
     struct pl_outbox_entry entry;
     struct pl_fields in;
 
-    pl_outbox_put_entry(&entries, &place, &item);
+    pl_outbox_put_entry(&entries, &place, &item, false);
     place.full = pl_str("full");
-    pl_outbox_put_entry(&entries, &place, NULL);
+    pl_outbox_put_entry(&entries, &place, NULL, false);
     CHECK(is(pl_outbox_key(key, pair, 0x0102), "0003 1b 00000000 0009 0000000000000102"));
     CHECK(is(pl_buf_view(&entries),
              "11000000" ENTRY_KEY "00000000" ITEM_FIELD "11000000" ENTRY_KEY "04000000 66756c6c 00"));

@@ -79,10 +79,12 @@ end
 
 function items.get(table_name, key, given)
   given = read_options(given)
+  local line = head("GET", table_name, key) .. clauses.reading(given)
+  local is_lookup = syntax.source(table_name):find("/", 1, true)
   return {
-    line = head("GET", table_name, key) .. clauses.reading(given),
-    table_name = table_name,
-    key = key,
+    line = line,
+    table_name = not is_lookup and table_name or nil,
+    key = not is_lookup and key or nil,
     results = function(answer) return reply.results(reply.single(answer, given.capacity)) end,
   }
 end

@@ -21,9 +21,11 @@ static int take(lua_State *L, struct pl_call *call, int argument, int options, u
     /* A script may pass on an item that it was given. */
     if (pl_item_view_test(L, argument) == NULL)
         luaL_checktype(L, argument, LUA_TTABLE);
-    rc = pl_call_text(L, 2, call, "table's name", &call->op->asked.table_name);
+    rc = call->op->name == PL_OP_GET ? pl_call_source(L, 2, call)
+                                     : pl_call_text(L, 2, call, "table's name", &call->op->asked.table_name);
     if (rc == 0)
         rc = pl_options_read(L, options, allowed, call);
+    pl_operation_note_lookup(call->op);
     return rc != 0 ? rc : pl_call_item(L, argument, call, call->op, &call->op->asked.item);
 }
 
