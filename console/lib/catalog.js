@@ -44,7 +44,7 @@ export const moduleOf = async (table, signal) =>
 
 /** Whether the table, an index or the expiry is still being built. @param {Description} table */
 export const isBusy = (table) => table.state !== "active" || table.ttl_state?.state === "filling" ||
-  Object.values(table.index_state ?? {}).some(({ state }) => state !== "active");
+  Object.values(table.index_state ?? {}).some(({ state }) => state === "backfilling");
 
 /** @param {string | string[] | undefined} written as in a definition: `"Name:S"`, or a list of those @returns {Key[]} */
 export const parseKeys = (written) => [written ?? []].flat().map((key) => ({ name: key.slice(0, -2), type: key.slice(-1) }));

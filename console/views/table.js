@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 // The structure of one table, at `#/tables/NAME`.
-import { denial } from "../lib/api.js";
-import { describe, isBusy, isSearched, keyLabel, moduleOf, withTable } from "../lib/catalog.js";
+import { denial, line } from "../lib/api.js";
+import { describe, isBusy, isSearched, keyLabel, keysOf, moduleOf, withTable } from "../lib/catalog.js";
 import { badge, card, dataTable, facts, fill, h, heading } from "../lib/dom.js";
 import { bytes, count, plural, time } from "../lib/format.js";
-import { button } from "../lib/forms.js";
+import { button, dialog } from "../lib/forms.js";
 import { address, go } from "../lib/route.js";
 import { poll, problem } from "../lib/states.js";
 import { toJson } from "../lib/values.js";
@@ -14,6 +14,7 @@ import { STREAMS, addIndex, changeSettings, dropTable, removeIndex } from "./tab
 
 const BUSY_POLL_MS = 500;
 const IDLE_POLL_MS = 5000;
+const DUPLICATES_MAX = 200;
 
 const none = (text = "none") => h("span", { class: "muted" }, text);
 
@@ -43,6 +44,34 @@ function overview(table) {
   ]);
 }
 
+/** A page ends after a number of entries, shared or not, so it may be empty. @param {Description} table @param {string} index */
+async function showDuplicates(table, index) {
+  const request = `SCAN ${table.table}/${index} DUPLICATES`, entries = [];
+  let after = "";
+  do {
+    const { rows, result } = await line(request + after);
+    entries.push(...rows);
+    after = result.next ? ` AFTER ${toJson(result.next)}` : "";
+  } while (after && entries.length < DUPLICATES_MAX);
+  const keys = (/** @type {import("../lib/catalog.js").Key[]} */ attributes, /** @type {any} */ entry) =>
+    h("code", {}, toJson(Object.fromEntries(attributes.map(({ name }) => [name, entry[name]]))));
+  const rows = entries.slice(0, DUPLICATES_MAX).map((entry) => [keys(keysOf(table, index).all, entry), keys(keysOf(table).all, entry)]);
+  const shown = dialog(`Duplicates in ${index}`,
+    h("p", {}, "These items share a value. Change or delete them until each value has one item, and the index becomes active."),
+    dataTable("Duplicates", ["Value", "Item"], rows),
+    (after || entries.length > DUPLICATES_MAX) && h("p", { class: "muted" }, "There may be more. ", h("code", {}, request), " lists all."),
+    h("div", { class: "actions" }, button("Close", () => shown.close())));
+}
+
+/** @param {Description} table @param {string} name of an index */
+function indexState(table, name) {
+  const state = table.index_state[name];
+  if (state.state === "active") return badge("active", "good");
+  if (state.state !== "duplicates") return [badge(state.state, "warn"), " ", progress(table, state)];
+  return [badge("duplicates", "warn"), " ", state.duplicate_values && button(plural(state.duplicate_values, "shared value"),
+    () => showDuplicates(table, name), { kind: "quiet", denied: denial("read", table.table) })];
+}
+
 /** @param {Description} table @param {string} denied @param {(changed: Promise<boolean>) => unknown} after */
 function indexTable(table, denied, after) {
   const projection = (/** @type {any} */ project) =>
@@ -52,10 +81,10 @@ function indexTable(table, denied, after) {
   const rows = Object.entries(table.indexes ?? {}).map(([name, index]) => {
     const state = table.index_state[name];
     return [
-      h("a", { href: address(["items", table.table], { index: isSearched(index) ? "" : name }) }, name), kind(index),
+      h("a", { href: address(["items", table.table], { index: isSearched(index) ? "" : name }) }, name), kind(index) + (index.unique ? ", unique" : ""),
       keyLabel(isSearched(index) ? index.partition_key : index.partition_key ?? table.partition_key), keyLabel(index.sort_key),
       ...index.text ? ["nothing", "", ""] : [projection(index.project), count(state.items), bytes(state.size_bytes)],
-      state.state === "active" ? badge("active", "good") : [badge(state.state, "warn"), " ", progress(table, state)],
+      indexState(table, name),
       button("Remove", () => after(removeIndex(table, name)), { kind: "quiet", denied, name: `Remove ${name}` }),
     ];
   });

@@ -137,10 +137,12 @@ export function addIndex(table) {
   const project = select({ all: "All attributes", keys_only: "Keys only", list: "Some attributes" }, "all", {
     onchange: () => (namesField.hidden = project.value !== "list"),
   });
+  const unique = checkbox();
   namesField.hidden = true;
   return formDialog({
     title: `Add an index to ${table.table}`, action: "Add",
-    content: [field("Name", name), partition.element, sort.element, field("The index stores", project), namesField],
+    content: [field("Name", name), partition.element, sort.element, field("The index stores", project), namesField,
+      choice("Unique: refuse a second item with the same key", unique)],
     async submit(closed) {
       const index = name.value.trim();
       for (const key of [partition, sort]) if (key.written()) await checkKeyType(table.table, key, closed);
@@ -148,6 +150,7 @@ export function addIndex(table) {
       if (Object.hasOwn((await describe(table.table, closed)).indexes ?? {}, index)) throw new FieldError(name, `The table already has an index ${index}.`);
       const definition = withoutEmpty({
         partition_key: partition.written(), sort_key: sort.written(), throughput: partition.written() && table.throughput,
+        ...unique.checked && { unique: true },
         project: project.value === "list" ? names.value.split(",").map((part) => part.trim()).filter(Boolean) : project.value,
       });
       await line(`ALTER ${table.table} ${toJson({ indexes: { [index]: definition } })}`)
