@@ -362,7 +362,7 @@ local database = {}
 ---@return perilune.item? old
 ---@return perilune.refusal? refusal
 function database:put(table, item, options) end
----@param table string
+---@param table string or "table/index" for a unique global index, whose value `key` then is
 ---@param key perilune.item
 ---@param options? perilune.read_options|{ on_failure: "RETURN" }  without `on_failure`, a program's failure is raised
 ---@return perilune.item? item only nil when there is none
@@ -576,7 +576,7 @@ function database:tail(table, options) end
 ---@field sort_key? string|string[]
 ---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): (perilune.item|perilune.item[])?
 ---@field from? string[]                   the attributes that a project function sees beside the keys
----@field unique? boolean                  of a local index: no two items of a partition key share its sort key
+---@field unique? boolean                  no two items share its key; a global one with a function needs `version`
 ---@field version? integer                 with a project function: the index is rebuilt only when this changes
 ---@field throughput? { read: integer, write: integer }
 ---@field vector? string                   makes it a vector index of this attribute

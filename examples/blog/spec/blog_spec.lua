@@ -55,11 +55,10 @@ describe("the blog", function()
     call("change_mail", { user = bob, mail = ada .. "@example.org" })
   end)
 
-  it("lets a plain write change a biography, but no address", function()
+  it("lets a plain write change a biography, but not take another user's address", function()
     assert(db:update("Users", { Name = ada }, { set = { Bio = "Counts." } }))
-    refused("call register or change_mail to set an address",
-      db:put("Users", { Name = unique, Mail = ada .. "@example.org" }))
-    refused("this table is changed only by procedures", db:delete("Mails", { Mail = ada .. "@example.org" }))
+    refused("the unique index ByMail already has an item with this Mail",
+      db:put("Users", { Name = unique, Mail = ada:upper() .. "@example.org" }))
   end)
 
   it("checks arguments, attributes and tags", function()

@@ -26,7 +26,6 @@ local recipes = {}
 
 recipes["A unique mail address"] = function(at, db)
   at:fill("Members", ITEMS, function(i) return { Id = "m" .. i, Mail = i .. "@example.org" } end, { raw = true })
-  at:fill("Mails", ITEMS, function(i) return { Member = "m" .. i, Mail = i .. "@example.org" } end, { raw = true })
   assert.matches("taken", select(2, db:call("set_mail", { id = "m1", mail = "2@example.org" })))
   assert(db:call("set_mail", { id = "m2", mail = "new@example.org" }))
   assert(db:call("set_mail", { id = "m1", mail = "2@example.org" }))

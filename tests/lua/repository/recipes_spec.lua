@@ -112,13 +112,10 @@ describe("docs/build/recipes.md", function()
         accepted(reply, "that address is taken")
       end
     end)
-    local claimed, used = {}, {}
-    for _, claim in ipairs(scan "Mails") do claimed[claim.Mail] = claim.Member end
     for _, member in ipairs(scan "Members") do
-      assert.is_nil(used[member.Mail])
-      used[member.Mail] = member.Id
+      assert.are.same({ member }, rows(('GET Members/ByMail {"Mail":"%s"}'):format(member.Mail:lower())))
     end
-    assert.are.same(claimed, used)
+    assert.are.equal(12, #rows "SCAN Members/ByMail")
   end)
 
   it("numbers invoices without gaps or duplicates", function()
