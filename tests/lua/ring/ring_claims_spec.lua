@@ -21,6 +21,11 @@ local MODULES = {
       end } },
     procedures = { seat = function(db, args)
       for _, user in ipairs(args.users) do db:put("Users", user) end
+    end,
+    sit = function(db, args)
+      local owner = db:get("Users/BySeat", { Seat = args.seat })
+      if not owner then db:put("Users", { Id = args.id, Seat = args.seat }) end
+      return owner and owner.Id or args.id
     end } }]],
   ["codes.lua"] = [[return { edition = 2027, table = "Codes", partition_key = "Id:N",
     indexes = { ByCode = { partition_key = "Code:N", unique = true } },
@@ -37,7 +42,7 @@ local TAKEN = "^ERR WriteRejectedException .*the unique index %s already has an 
 
 for _, groups in ipairs { 0, 3 } do
   describe(("a unique global index %s #direct"):format(groups == 0 and "on one server" or "across groups"), function()
-    local client
+    local address, client
 
     local function ask(...) return client:ask(...) end
     local function ask_for_rows(...) return client:send(...):reply() end
@@ -55,7 +60,8 @@ for _, groups in ipairs { 0, 3 } do
           return said:find '"balanced":true' and #cluster.ask("n1", "RING").groups == groups, said
         end)
       end
-      client = line_client.connect(nodes.n1.address)
+      address = nodes.n1.address
+      client = line_client.connect(address)
     end)
 
     lazy_teardown(function()
@@ -156,6 +162,18 @@ for _, groups in ipairs { 0, 3 } do
         must('PUT Codes {"Id":%d}', k)
         local code = ask('GET Codes {"Id":%d} CONSISTENT', k):match '"Code":(%d+)'
         assert.matches(TAKEN:format("ByCode", "Code"), ask('PUT Codes {"Id":0,"Code":%s}', code))
+      end
+    end)
+
+    it("lets one of several procedures take a value that all have looked up", function()
+      local callers = {}
+      for i = 1, 4 do callers[i] = line_client.connect(address) end
+      finally(function() for _, caller in ipairs(callers) do caller:close() end end)
+      for seat = 701, 700 + PAIRS do
+        for i, caller in ipairs(callers) do caller:send('CALL sit {"id":%d,"seat":%d}', 10 * seat + i, seat) end
+        local owner = callers[1]:reply()
+        assert.matches("^OK " .. seat .. "%d$", owner)
+        for i = 2, #callers do assert.are.equal(owner, (callers[i]:reply())) end
       end
     end)
 
