@@ -8,7 +8,7 @@ local scratch = require "scratch"
 local NODES, CLIENTS, USERS, VALUES = 6, 64, 150, 100
 local KILLS, ROUNDS = os.getenv "PL_QUICK" and 2 or 12, os.getenv "PL_QUICK" and 3 or 15
 
--- `take` checks the lookup against the index's refusal: after it has found a value free, its commit must not meet a duplicate.
+-- After `take` has found a value free, its commit must not meet a duplicate.
 local MODULE = [[return { table = "Users", partition_key = "Id:N",
   indexes = { BySeat = { partition_key = "Seat:N", unique = true } },
   procedures = {
@@ -106,7 +106,7 @@ describe("a unique global index on six nodes #direct", function()
       local victim = kill % NODES + 1
       race(victim)
       ring.start("n" .. victim)
-      ring.wait_for_rest("n1", NODES)
+      cluster.wait_until_safe "n1"
       owners()
     end
 
