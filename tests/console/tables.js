@@ -56,6 +56,22 @@ suite("tables", () => {
     assert.ok(files <= 11, `${files} files`);
   });
 
+  it("adds a unique index, and lists its duplicates", async (t) => {
+    await run(server, 'CREATE Members {"partition_key":"Id:N"}');
+    for (const [id, mail] of [[1, "a"], [2, "a"], [3, "b"]]) await run(server, `PUT Members {"Id":${id},"Mail":"${mail}"}`);
+    const page = await open(t, server), dialog = page.getByRole("dialog");
+    await visit(page, "#/tables/Members");
+    await press(page, "Add index");
+    await dialog.getByLabel("Name", { exact: true }).fill("ByMail");
+    await dialog.getByLabel("Partition key", { exact: true }).fill("Mail");
+    await dialog.getByLabel("Unique").check();
+    await press(dialog, "Add");
+    await eventually(async () => (await cellsOf(page, "Indexes")).map((cells) => cells[1]), ["global, unique"]);
+    await press(page, "1 shared value");
+    await eventually(() => cellsOf(page, "Duplicates"), [1, 2].map((id) => ['{"Mail":"a"}', `{"Id":${id}}`]));
+    await run(server, "DROP Members");
+  });
+
   it("creates a table by keyboard, adds an index, and drops it only by name", async (t) => {
     const page = await open(t, server), dialog = page.getByRole("dialog"), name = dialog.getByLabel("Name", { exact: true });
     await page.getByRole("button", { name: "Create table" }).press("Enter");
