@@ -116,7 +116,8 @@ static void offer_sources(const struct search *s)
         pl_buf_append(&table, c->typed.data, (size_t)(slash - c->typed.data));
     else
         offer_names(s, PL_LOOKUP_TABLES, c->typed, NULL);
-    if (slash == NULL && c->count == 1)
+    if (slash == NULL && c->count == 1 &&
+        s->syntax.verb != &pl_verbs[PL_VERB_GET]) /* most gets name no index */
         pl_buf_append_bytes(&table, pl_buf_view(&c->common));
     if (table.len > 0 && s->syntax.verb->arguments[0] == PL_ARGUMENT_SOURCE)
         offer_names(s,
