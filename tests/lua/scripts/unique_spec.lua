@@ -170,6 +170,14 @@ describe("a unique index", function()
     end), 1, true)
   end)
 
+  it("needs a version if it is global and has a function", function()
+    local index = { partition_key = "Mail:S", unique = true, project = function(item) return item end }
+    assert.matches("a unique global index with a function needs a `version`",
+      select(2, db:define(users { indexes = { ByMail = index } })), 1, true)
+    index.version = 1
+    assert(db:define(users { indexes = { ByMail = index } }))
+  end)
+
   it("cannot be in a global table", function()
     for message, fields in pairs {
       ["expected true or false"] = { indexes = { ByMail = { sort_key = "Mail:S", unique = 1 } } },
