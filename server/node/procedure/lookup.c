@@ -109,7 +109,7 @@ static int gives_value(struct lookup *l, uint32_t position, struct pl_item *imag
 static int answer_from_writes(struct lookup *l)
 {
     struct pl_buf found = { 0 };
-    struct pl_item image;
+    struct pl_item image = { 0 };
     int rc;
 
     pl_write_buffer_find_table(&l->runner->buffer, l->parsed.plan.table, &found);

@@ -35,6 +35,22 @@ describe("a table with a unique global index #direct", function()
     expect_rule "Users"
   end)
 
+  it("keeps its duplicates through a restart, a backup and both kinds of restore", function()
+    at:ask 'ALTER Users {"indexes":{"ByMail":null}}'
+    at:ask 'PUT Users {"Id":4,"Mail":"m2"}'
+    at:ask 'ALTER Users {"indexes":{"ByMail":{"partition_key":"Mail:S","unique":true}}}'
+    wait_for("Users", '"duplicate_values":1')
+    at:serve "data"
+    at:run "perilune backup $AT saved && perilune restore saved restored"
+    at:serve "restored"
+    at:run("perilune restore $AT saved --table Users --as Again", "a unique index has duplicates")
+    for _, name in ipairs { "Users", "Again" } do
+      assert.matches('"duplicate_values":1', at:ask("DESCRIBE " .. name))
+      at:ask(('DEL %s {"Id":4}'):format(name))
+      expect_rule(name)
+    end
+  end)
+
   it("frees the value of an item that a salvage has lost", function()
     at:ask(('PUT Users {"Id":4,"Mail":"lost","V":"%s"}'):format(("needle"):rep(1000)))
     at:stop()

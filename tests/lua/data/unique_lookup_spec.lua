@@ -10,6 +10,11 @@ local server = require "server"
 local store = require "store"
 
 local MODULE = [[return { table = "Users", partition_key = "Id:N", recovery_days = 1, %s
+  jobs = { greet = { run = function(db)
+    for i = 1, 8 do
+      db:update("Users", { Id = db:get("Users/ByMail", { Mail = "m" .. i }).Id }, { set = { Name = "greeted" } })
+    end
+  end } },
   procedures = {
     find = function(db, args) return db:get("Users/ByMail", { Mail = args.mail }) or "nobody" end,
     own = function(db)
@@ -141,6 +146,20 @@ for _, where in ipairs { "one server", "two groups" } do
       assert.are.same({ "duplicates", 4, 9 }, { state.state, state.duplicate_values, owner "m9" })
     end)
 
+    if where == "two groups" then
+      it("keeps its claims and its number of shared values when partitions move", function()
+        for id = 21, ITEMS do db:must('PUT Users {"Id":%d,"Mail":"m%d"}', id, id - 20) end
+        assert.are.equal(20, load(INDEXES.plain).duplicate_values)
+        local function groups() return json.decode(db:must "RING").groups end
+        local before = groups()
+        local partition = before[2].partitions[1]
+        db:must "RING PAUSE"
+        db:must("RING MOVE %d g0", partition)
+        cluster.wait_until("it has moved", function() return #groups()[1].partitions > #before[1].partitions end)
+        assert.are.same({ 20, ITEMS }, { index_state().duplicate_values, #duplicates() })
+      end)
+    end
+
     it("says what is wrong with a request", function()
       load((INDEXES.plain:gsub("ByMail", 'ByName = { partition_key = "Name:S" }, %0')))
       for request, message in pairs {
@@ -152,6 +171,14 @@ for _, where in ipairs { "one server", "two groups" } do
       } do
         assert.matches("^ERR ValidationException .*" .. message, db:ask(request))
       end
+    end)
+
+    it("is read by a job, and is not changed by a migration", function()
+      load(INDEXES.plain)
+      db:must "JOB greet"
+      db:wait_for('COUNT Users FILTER Name = "greeted"', '"count":8,')
+      write(INDEXES.plain .. MIGRATION:format '{ Id = user.Id, Mail = "other" .. user.Mail }')
+      assert.matches("unique index ByMail", db:ask "RELOAD CHECK")
     end)
 
     it("wakes a live read when a value gets an owner", function()
