@@ -122,6 +122,8 @@ static bool send_children(struct scatter *scatter)
         child->owner = batch->owner;
         child->features = batch->features;
         child->asked.report = batch->asked.report;
+        if (child->name == PL_OP_PUT)
+            child->asked.shows_duplicate = true; /* the batch's reply takes it from the child */
         scatter->legs[i].op = child;
         scatter->legs[i].done = child_done;
         scatter->pending += pl_leg_send(&scatter->legs[i]);

@@ -136,6 +136,14 @@ for _, groups in ipairs { 0, 3 } do
       end
     end)
 
+    it("names the duplicate of a batch", function()
+      must 'PUT Users {"Id":9001,"Seat":9001}'
+      local puts = '[{"Id":9002},{"Id":9003,"Seat":9001}]'
+      local last, rows = ask_for_rows('BATCH WRITE {"Users":{"put":%s}} ELSE DUPLICATE', puts)
+      assert.matches("^ERR WriteRejectedException", last)
+      assert.are.same({ '{"index":"BySeat","key":{"Seat":9001},"table":"Users"}' }, rows)
+    end)
+
     it("compares whole keys of several long attributes", function()
       local room, desk = ("r"):rep(1000), ("d"):rep(1000)
       local function put(id, floor, suffix)
