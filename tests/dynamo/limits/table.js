@@ -118,6 +118,11 @@ export const LIMITS = {
     limit("Local indexes", 5, 36, /5 local indexes|1048576/, (w, n) => define(w, { indexes: map(n, "Index", () => ({ sort_key: "l:S" })) })),
     limit("Global indexes", 20, 42, /20 global indexes|1048576/, (w, n) =>
       define(w, { indexes: map(n, "Index", () => ({ partition_key: "g:S" })) })),
+    limit("Text indexes", 5, 30, /5 text indexes|1048576/, (w, n) => define(w, { indexes: map(n, "Index", () => ({ text: ["t"] })) })),
+    limit("Attributes of a text index", 16, 12, /at most 16 attributes|1048576/, (w, n) =>
+      define(w, { indexes: { ByText: { text: list(n, (i) => `t${i}`) } } })),
+    limit("Bytes of the text of a search", 4096, 1, /4096 bytes/, async (w, n) =>
+      await w.line('ALTER Pairs {"indexes":{"ByText":{"text":["t"]}}}') ?? w.line(`SEARCH Pairs/ByText "${x(n)}"`)),
     limit("Vector indexes", 5, 48, /5 vector indexes|1048576/, (w, n) =>
       define(w, { indexes: map(n, "Index", () => ({ vector: "v", dimensions: 2 })) })),
     limit("Dimensions of a vector index", 4096, Infinity, /dimensions/, (w, n) => define(w, { indexes: { Near: { vector: "v", dimensions: n } } })),
