@@ -283,6 +283,16 @@ static int administer(struct rig *rig, const struct pl_line *line)
     return rig->rc;
 }
 
+static void resume(struct pl_operation *op)
+{
+    struct rig *rig = op->owner;
+
+    if (pl_router_run(pl_attachment_router(rig->attachment), op))
+        done(op);
+    else
+        pl_attachment_flush(rig->attachment);
+}
+
 static int run(struct rig *rig)
 {
     struct pl_operation *op = &rig->op;
@@ -290,6 +300,7 @@ static int run(struct rig *rig)
     op->done = done;
     op->row = row;
     op->owner = rig;
+    op->resume = rig->cluster != NULL ? resume : NULL; /* a consistent read waits for a majority */
     rig->answered = false;
     if (!pl_router_run(pl_attachment_router(rig->attachment), op)) {
         pl_attachment_flush(rig->attachment);
