@@ -107,7 +107,7 @@ end
 --- Wait until a node says so in its log.
 function cluster.wait_for(name, sentence)
   cluster.wait_until(("%s says %q"):format(name, sentence), function()
-    return server.execute(("grep -F -e %s %s/%s.log"):format(server.quote(sentence), folder, name)) ~= ""
+    return server.execute(("grep -sF -e %s %s/%s.log"):format(server.quote(sentence), folder, name)) ~= ""
   end)
 end
 
