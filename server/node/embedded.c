@@ -3,7 +3,7 @@
 
 #include "base/folder.h"
 #include "engine/script/modules/pack.h"
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"

@@ -7,7 +7,7 @@
 #include "base/feature_set.h"
 #include "base/logger.h"
 #include "base/settings.h"
-#include "engine/shard/ring.h"
+#include "engine/shard/ring/ring.h"
 #include "node/replica/attachment.h"
 #include "node/replica/membership_change.h"
 #include "storage/disk/datadir.h"

@@ -14,8 +14,8 @@
 
 #include "engine/execute/prepare_transaction.h"
 #include "engine/shard/applier.h"
-#include "engine/shard/archive.h"
-#include "engine/shard/backup.h"
+#include "engine/shard/archive/archive.h"
+#include "engine/shard/backup/backup.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
 #include "node/archive/replay.h"

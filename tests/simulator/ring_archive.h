@@ -4,7 +4,7 @@
 
 #include "ring.h"
 
-#include "engine/shard/archive.h"
+#include "engine/shard/archive/archive.h"
 
 /** An archiver that makes one request at a time (ring_archive.c), and restores from what it has collected (ring_restore.c). */
 enum { RING_SKEW_MS_MAX = 400, RING_SAMPLE_MS = 50, RING_SAMPLES_MAX = 2048 };

@@ -8,7 +8,9 @@
  * A teller's function as a direct run (engine/execute/direct.h), in place of a procedure in Lua. It reads accounts of its own group,
  * and then writes. A waiting call first waits until its first account has reached a version.
  */
-enum { WAKE_MS_MAX = 400 }; /* enough for a wave (engine/shard/parked_calls.c) for each waiting teller */
+enum {
+    WAKE_MS_MAX = 400
+}; /* enough for a wave (engine/shard/calls/parked_calls.c) for each waiting teller */
 
 static int take_row(struct pl_operation *op, struct pl_item item)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "cli/format/output.h"
 #include "cli/transfer/backup_reader.h"
 #include "cli/transfer/progress.h"

@@ -5,7 +5,7 @@
 #include "cli/format/cancel.h"
 #include "cli/format/s3_manifest.h"
 #include "cli/transfer/progress.h"
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "model/base64.h"
 #include "model/json/tree.h"
 #include "storage/disk/backup_block.h"

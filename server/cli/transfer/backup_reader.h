@@ -9,7 +9,7 @@
 #include "model/table.h"
 #include "storage/disk/backup_block.h"
 
-/** What engine/shard/backup.h writes. */
+/** What engine/shard/backup/backup.h writes. */
 struct pl_backup_manifest {
     uint64_t format, at_ms, partition_count;
     uint64_t gap_after_ms; /* up to which its histories can be restored; at most `at_ms` */

@@ -201,7 +201,7 @@ static int check_answers(struct pl_ring_snapshot *s)
 
 /* ---- the barrier -------------------------------------------------------------------------------------- */
 
-/* Empty unless it has answered with one (engine/shard/barrier.h). */
+/* Empty unless it has answered with one (engine/shard/backup/barrier.h). */
 static struct pl_bytes claim_of(const struct part *part)
 {
     if (part->row == NULL || part->rc != 0 ||

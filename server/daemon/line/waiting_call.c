@@ -4,7 +4,7 @@
  * A client's CALL with WAIT, at the node or cache that the client has asked. The client's request stays here, and
  * keeps the deadline. The work is done by *attempts*, one at a time. An attempt is a request of its own, with the
  * same line and with the time that is left. It is routed like any call, and is parked where it runs
- * (engine/shard/parked_calls.c).
+ * (engine/shard/calls/parked_calls.c).
  *
  *     admitted ─▸ attempt under way ─▸ attempt ended ─┬─▸ answered
  *                         ▴                           │

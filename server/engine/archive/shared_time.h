@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 /**
- * A group's time for the archive (engine/shard/stamps.h), which its leader shares with the threads that carry the requests of
+ * A group's time for the archive (engine/shard/archive/stamps.h), which its leader shares with the threads that carry the requests of
  * workers. None of the group's stamps is later, and its next change is not earlier. Any thread may use it.
  */
 struct pl_shared_time {

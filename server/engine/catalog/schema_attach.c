@@ -55,7 +55,7 @@ int pl_schema_attach(struct pl_catalog *catalog, const struct pl_table *definiti
     return rc;
 }
 
-/* A table that is being restored gets its module when the restore ends (engine/shard/restores.h). */
+/* A table that is being restored gets its module when the restore ends (engine/shard/recovery/restores.h). */
 int pl_schema_attach_waiting(struct pl_catalog *catalog, struct pl_script *script, int64_t now_ms,
                              struct pl_buf *change, struct pl_reason *why)
 {

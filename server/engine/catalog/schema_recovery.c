@@ -538,7 +538,7 @@ static bool is_overruled(const struct recovery *r, const struct pl_history_gap *
     return r->step_ms < 0 && client_now_ms(r) == r->now_ms && gap->before_ms > r->now_ms + r->step_ms;
 }
 
-/* This group's own history may show a gap that is not stored yet (engine/shard/history_gaps.h). */
+/* This group's own history may show a gap that is not stored yet (engine/shard/recovery/history_gaps.h). */
 static int check_gaps(const struct recovery *r, const struct pl_table *source)
 {
     const struct pl_history_gap *stored = pl_recovery_find_gap(&source->history, r->request->at_ms);

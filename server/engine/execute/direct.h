@@ -8,7 +8,7 @@
 
 /**
  * A *direct run* calls a procedure on the shard's thread, and commits it in the same step. It sees the writes that are in flight,
- * and no other write can come between its reads and its commit. The shard decides when it runs (engine/shard/direct.h). The
+ * and no other write can come between its reads and its commit. The shard decides when it runs (engine/shard/calls/direct.h). The
  * node runs the function (node/worker/direct.h). This is what the two know of each other.
  */
 struct pl_shard;

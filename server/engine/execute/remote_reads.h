@@ -8,7 +8,7 @@
 
 /**
  * The reads of other groups that a CALL is expected to make, and their answers. A scouting run adds them (node/worker/scout.h),
- * the shard fetches them (engine/shard/fetches.h), and the real run uses them (node/worker/prefetch.h). They travel with their
+ * the shard fetches them (engine/shard/calls/fetches.h), and the real run uses them (node/worker/prefetch.h). They travel with their
  * call, so one thread at a time has them.
  */
 struct pl_remote_read {

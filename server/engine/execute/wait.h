@@ -18,7 +18,7 @@ struct pl_wait_counts {
 
 /**
  * The state of a call that may wait (model/call_wait.h), from run to run. db:wait() fails the run with PL_EINPROGRESS, so the shard
- * checks its token and validates its reads as for any failure. Then the shard parks it (engine/shard/parked_calls.h).
+ * checks its token and validates its reads as for any failure. Then the shard parks it (engine/shard/calls/parked_calls.h).
  */
 struct pl_wait {
     struct pl_operation *call;

@@ -1,58 +1,58 @@
 add_library(pl_engine_shard STATIC
+  archive/archive.c
+  archive/archive_log.c
+  archive/archive_replay.c
+  archive/stamps.c
+  backup/backup.c
+  backup/backup_losses.c
+  backup/backup_orphans.c
+  backup/backup_overlay.c
+  backup/backup_salvage.c
+  backup/backup_survey.c
+  backup/barrier.c
+  calls/direct.c
+  calls/direct_queue.c
+  calls/fetches.c
+  calls/parked_calls.c
+  calls/watches.c
+  recovery/clock_jump.c
+  recovery/history_gaps.c
+  recovery/restores.c
+  ring/catalog_sync.c
+  ring/cross_group.c
+  ring/meter.c
+  ring/rebalance.c
+  ring/ring.c
   accepted_code.c
   applier.c
-  archive.c
-  archive_log.c
-  archive_replay.c
-  backup.c
-  backup_losses.c
-  backup_orphans.c
-  backup_overlay.c
-  backup_salvage.c
-  backup_survey.c
-  barrier.c
   batch.c
   catalog_state.c
-  catalog_sync.c
   checkpoint.c
   code_hash.c
   commit.c
   commit_pause.c
-  clock_jump.c
   confirmation.c
-  cross_group.c
-  direct.c
-  direct_queue.c
   dispatch.c
   features.c
-  fetches.c
   heads.c
   health.c
-  history_gaps.c
   leadership.c
   load.c
   maintain.c
   memory.c
-  meter.c
   migrations.c
   modules.c
-  parked_calls.c
   pipeline.c
   progress.c
-  rebalance.c
   region.c
   replay.c
-  restores.c
-  ring.c
   run_gate.c
   shard.c
-  stamps.c
   state_receiver.c
   state_source.c
   tokens.c
   transaction.c
   turn.c
-  upgrade.c
-  watches.c)
+  upgrade.c)
 target_link_libraries(pl_engine_shard PUBLIC pl_engine_verify pl_engine_maintenance pl_engine_move
   pl_engine_two_phase pl_engine_archive pl_engine_text pl_engine_vector pl_engine_upgrade)

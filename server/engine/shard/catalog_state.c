@@ -2,11 +2,11 @@
 #include "engine/shard/catalog_state.h"
 
 #include "engine/records/history.h"
-#include "engine/shard/catalog_sync.h"
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
-#include "engine/shard/restores.h"
+#include "engine/shard/recovery/restores.h"
+#include "engine/shard/ring/catalog_sync.h"
 #include "engine/shard/state_receiver.h"
 
 #include <stdlib.h>

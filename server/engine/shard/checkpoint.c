@@ -3,7 +3,7 @@
 
 #include "base/timed_wait.h"
 #include "engine/shard/applier.h"
-#include "engine/shard/archive_log.h"
+#include "engine/shard/archive/archive_log.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"

@@ -3,8 +3,8 @@
 
 #include "engine/execute/commit.h"
 #include "engine/execute/index_preview.h"
+#include "engine/shard/calls/direct.h"
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/direct.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/migrations.h"

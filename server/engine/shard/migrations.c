@@ -6,11 +6,11 @@
 #include "engine/maintenance/migration.h"
 #include "engine/records/history.h"
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/cross_group.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/maintain.h"
+#include "engine/shard/ring/cross_group.h"
 
 #include <stdlib.h>
 

@@ -13,13 +13,13 @@
 #include "engine/script/modules/zones.h"
 #include "engine/shard/accepted_code.h"
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/catalog_sync.h"
 #include "engine/shard/code_hash.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/ring/catalog_sync.h"
 #include "engine/shard/state_receiver.h"
 #include "engine/upgrade/terms.h"
 
@@ -123,7 +123,7 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
     return rc == 0 ? 0 : locate(module, "migrations", rc, &problem, why);
 }
 
-/* A restore's writes must not reach streams and triggers, so its table is defined when it ends: see engine/shard/restores.h. */
+/* A restore's writes must not reach streams and triggers, so its table is defined when it ends: see engine/shard/recovery/restores.h. */
 static bool is_being_restored(const struct pl_catalog *catalog, struct pl_bytes name)
 {
     const struct pl_table *table = pl_tables_find(catalog->tables, name);

@@ -5,10 +5,10 @@
 #include "engine/records/region_record.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/health.h"
-#include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/recovery/history_gaps.h"
 #include "engine/shard/turn.h"
 
 /*

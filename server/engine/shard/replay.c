@@ -3,7 +3,7 @@
 
 #include "base/feature.h"
 #include "engine/records/change.h"
-#include "engine/shard/backup_losses.h"
+#include "engine/shard/backup/backup_losses.h"
 #include "engine/shard/features.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/state_receiver.h"

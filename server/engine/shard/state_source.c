@@ -2,7 +2,7 @@
 #include "engine/shard/applier.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
-#include "engine/shard/ring.h"
+#include "engine/shard/ring/ring.h"
 #include "engine/shard/state_receiver.h"
 
 /* The leader's side of a state transfer. It keeps nothing between two requests. */

@@ -3,11 +3,11 @@
 
 #include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
-#include "engine/shard/cross_group.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/ring/cross_group.h"
 #include "engine/shard/tokens.h"
 #include "model/token_home.h"
 

@@ -3,12 +3,12 @@
 
 #include "engine/shard/accepted_code.h"
 #include "engine/shard/catalog_state.h"
-#include "engine/shard/catalog_sync.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/modules.h"
+#include "engine/shard/ring/catalog_sync.h"
 #include "engine/upgrade/base.h"
 #include "engine/upgrade/terms.h"
 #include "model/json/writer.h"

@@ -2,7 +2,7 @@
 #include "node/archive/call.h"
 
 #include "base/timed_wait.h"
-#include "engine/shard/archive.h"
+#include "engine/shard/archive/archive.h"
 #include "node/internal.h"
 
 #include <stdlib.h>

@@ -15,7 +15,7 @@
 typedef void (*pl_node_archive_fn)(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer);
 
 /**
- * Answer a request of the archiver with this node's replica of `request->group`, on a worker (engine/shard/archive.h). `request` is
+ * Answer a request of the archiver with this node's replica of `request->group`, on a worker (engine/shard/archive/archive.h). `request` is
  * copied. 0: `done` is called once; without threads, before this returns. PL_ENOMEM, PL_EOVERLOAD.
  */
 int pl_node_archive(struct pl_attachment *attachment, const struct pl_archive_request *request,

@@ -2,7 +2,7 @@
 #include "node/archive/replay.h"
 
 #include "base/timestamp.h"
-#include "engine/shard/archive_replay.h"
+#include "engine/shard/archive/archive_replay.h"
 #include "node/backup/offline_backup.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "storage/disk/disk.h"
 
 /**
- * Turns what the ARCHIVE verb has returned into a backup of one moment (engine/shard/backup.h). It fills one store for each
+ * Turns what the ARCHIVE verb has returned into a backup of one moment (engine/shard/backup/backup.h). It fills one store for each
  * group, so it needs as much disk space as the data. One thread uses it, and every call may wait for the disk.
  *
  *     open ─▸ add the pages of one base ─▸ add the log ─▸ finish ─▸ read ... ─▸ close

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/backup/backup.h"
 
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "model/base64.h"
 #include "node/backup/backup_pace.h"
 #include "node/backup/offline_backup.h"

@@ -5,7 +5,7 @@
 #include "node/replica/attachment.h"
 
 /**
- * Reads a backup (engine/shard/backup.h) for an attachment's thread, on a worker that gives way to writers. It comes as
+ * Reads a backup (engine/shard/backup/backup.h) for an attachment's thread, on a worker that gives way to writers. It comes as
  * rows of JSON: the manifest, and then each block as a string of base64.
  *
  * It has every write that was acknowledged before it began. So in a cluster it needs a confirmation of the lead, or a

@@ -3,8 +3,8 @@
 
 #include "base/fields.h"
 #include "engine/shard/applier.h"
-#include "engine/shard/backup.h"
-#include "engine/shard/backup_survey.h"
+#include "engine/shard/backup/backup.h"
+#include "engine/shard/backup/backup_survey.h"
 #include "node/backup/snapshot_sum.h"
 #include "node/internal.h"
 #include "storage/disk/backup_block.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/backup/snapshot_part.h"
 
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "node/backup/backup_pace.h"
 #include "node/backup/verification.h"
 #include "node/internal.h"

@@ -2,7 +2,7 @@
 #ifndef PL_NODE_BACKUP_SNAPSHOT_PART_H
 #define PL_NODE_BACKUP_SNAPSHOT_PART_H
 
-#include "engine/shard/barrier.h"
+#include "engine/shard/backup/barrier.h"
 #include "node/backup/backup.h"
 
 /**
@@ -13,7 +13,7 @@
  */
 enum pl_part_step {
     PL_PART_PROBE,    /* a claim: see pl_shard_write_claim() */
-    PL_PART_BLOCK,    /* this and the next three are the rounds of engine/shard/barrier.h */
+    PL_PART_BLOCK,    /* this and the next three are the rounds of engine/shard/backup/barrier.h */
     PL_PART_CATCH_UP, /* 1 u8 if a queue of index entries lags, else 0 */
     PL_PART_SNAPSHOT, /* the snapshot's claim */
     PL_PART_UNBLOCK,

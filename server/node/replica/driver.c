@@ -4,11 +4,11 @@
 #include "base/crash.h"
 #include "base/sleeper.h"
 #include "base/timed_wait.h"
+#include "engine/shard/calls/parked_calls.h"
 #include "engine/shard/confirmation.h"
-#include "engine/shard/cross_group.h"
 #include "engine/shard/leadership.h"
-#include "engine/shard/parked_calls.h"
 #include "engine/shard/pipeline.h"
+#include "engine/shard/ring/cross_group.h"
 #include "node/replica/lag.h"
 #include "node/replica/utilization.h"
 

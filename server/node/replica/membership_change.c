@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/membership_change.h"
 
-#include "engine/shard/ring.h"
+#include "engine/shard/ring/ring.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/replica.h"
 
-#include "engine/shard/stamps.h"
+#include "engine/shard/archive/stamps.h"
 
 #include <stdlib.h>
 

@@ -20,7 +20,7 @@ struct pl_transport {
     void (*ask_copy)(void *state, uint16_t from, uint16_t group, struct pl_bytes bytes);
     void (*send_copy)(void *state, uint16_t to, uint16_t group, struct pl_bytes bytes);
     /* Only in a ring. Both are called on a shard's thread. */
-    /** Carry an RPC for the group's leader (engine/shard/ring.h) to node `to`. It may be lost. */
+    /** Carry an RPC for the group's leader (engine/shard/ring/ring.h) to node `to`. It may be lost. */
     void (*send_rpc)(void *state, uint16_t to, uint16_t group, struct pl_bytes bytes);
     /** A report or the metadata has changed, and others should hear of it soon. */
     void (*announce)(void *state);

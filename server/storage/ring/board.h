@@ -34,7 +34,7 @@ struct pl_group_report {
     bool is_maintained; /* its partitions need no more backfill or cleanup for that catalog */
     uint32_t move_epoch;
     enum pl_move_state move_state;
-    /* Only with PL_FEATURE_ARCHIVE: see engine/shard/stamps.h. */
+    /* Only with PL_FEATURE_ARCHIVE: see engine/shard/archive/stamps.h. */
     int64_t stamp_ms;    /* 0: it does not stamp. pl_group_report_equal() ignores it */
     bool awaits_archive; /* which lacks its last move, so the group should not be removed yet */
 };

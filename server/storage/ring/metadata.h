@@ -7,7 +7,7 @@
 
 /**
  * The ring metadata: which nodes belong to the cluster, which groups there are, where their replicas are, and which group
- * owns each partition. It is plain data. The leader of the meta group commits each version to its log (engine/shard/ring.h), and
+ * owns each partition. It is plain data. The leader of the meta group commits each version to its log (engine/shard/ring/ring.h), and
  * nodes pass committed versions on to each other.
  *
  * The meta group is group 0. It is never dissolved and always owns partition 0. Raft knows replicas, not nodes: a node that
@@ -97,7 +97,7 @@ struct pl_ring {
     bool is_paused;         /* by `ring pause`: the planner founds no group and begins no move */
     /* If the ring had several groups and has one again: from this entry of its log on, that owns all partitions. */
     uint64_t gathered_entry;
-    /* Only in the nodes' copies: the archive's time when this version was read from the log (engine/shard/stamps.h); 0: none. */
+    /* Only in the nodes' copies: the archive's time when this version was read from the log (engine/shard/archive/stamps.h); 0: none. */
     int64_t stamp_ms;
     uint16_t old_ids[PL_RING_OLD_IDS_MAX]; /* of the members before `ring on`, which were node numbers */
     struct pl_ring_node nodes[PL_RING_SLOTS];

@@ -19,12 +19,12 @@ enum pl_group_rpc_kind {
     PL_GROUP_RPC_ASK_CATALOG,
     PL_GROUP_RPC_CATALOG,
     PL_GROUP_RPC_MESSAGES,
-    PL_GROUP_RPC_HISTORY_GAP, /* engine/shard/history_gaps.h. Older releases drop it */
+    PL_GROUP_RPC_HISTORY_GAP, /* engine/shard/recovery/history_gaps.h. Older releases drop it */
     PL_GROUP_RPC_FEATURES,    /* engine/shard/features.h. Older releases drop it */
     PL_GROUP_RPC_MIGRATED,    /* engine/shard/migrations.h */
-    PL_GROUP_RPC_ASK_GAP,     /* engine/shard/history_gaps.h, as is the next. Older releases drop both */
+    PL_GROUP_RPC_ASK_GAP, /* engine/shard/recovery/history_gaps.h, as is the next. Older releases drop both */
     PL_GROUP_RPC_TELL_GAP,
-    PL_GROUP_RPC_STAMPED,    /* engine/shard/stamps.h. It needs PL_FEATURE_ARCHIVE */
+    PL_GROUP_RPC_STAMPED,    /* engine/shard/archive/stamps.h. It needs PL_FEATURE_ARCHIVE */
     PL_GROUP_RPC_DUPLICATES, /* engine/shard/maintain.h */
 };
 
@@ -38,7 +38,7 @@ enum pl_group_message_kind {
     PL_MESSAGE_RESOLVE,
     PL_MESSAGE_RESOLVED,
     PL_MESSAGE_INQUIRE,
-    /* engine/shard/fetches.h. Older releases drop both */
+    /* engine/shard/calls/fetches.h. Older releases drop both */
     PL_MESSAGE_FETCH = 32,
     PL_MESSAGE_FETCHED,
 };

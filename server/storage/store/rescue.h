@@ -20,7 +20,7 @@ struct pl_rescue {
     /* Results, which start as zeroes. */
     struct pl_rescue_source *sources; /* the one that was copied last comes first */
     struct pl_reason cause;           /* damage in a store whose losses are accepted, or else in any store */
-    struct pl_buf report;             /* lines for the user, from engine/shard/backup_salvage.h */
+    struct pl_buf report;             /* lines for the user, from engine/shard/backup/backup_salvage.h */
     struct pl_buf
         orphans; /* from there too: the ids of tables that have items but no definition, each as a u32 */
     struct pl_store *strays; /* see strays.h; may be NULL */
@@ -35,7 +35,7 @@ struct pl_rescue_source {
     struct pl_buf accepted;      /* the parts of the losses that the backup has too, in the same form */
     struct pl_reason cause;      /* the last damage */
     struct pl_buf report;        /* lines that the user gets only if a loss is accepted */
-    bool awaits_metadata;        /* see engine/shard/backup_losses.h */
+    bool awaits_metadata;        /* see engine/shard/backup/backup_losses.h */
 };
 
 void pl_rescue_deinit(struct pl_rescue *rescue);

@@ -174,7 +174,8 @@ local function cycle(sees)
 end
 
 local function folder_of(path)
-  return path:match("^(model)/") or path:match("^(engine/script)/") or path:match("^(.+)/") or "."
+  return path:match("^(model)/") or path:match("^(engine/script)/") or path:match("^(engine/shard)/") or
+    path:match("^(.+)/") or "."
 end
 
 local function library_of(folder)

@@ -2,7 +2,7 @@
 /* Restoring backups that have valid checksums, but that no server would write. */
 #include "cli/transfer/transfer.h"
 #include "engine/script/modules/pack.h"
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "storage/disk/backup_block.h"
 
 #include "scratch_tree.h"

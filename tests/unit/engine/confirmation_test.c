@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* A leader of three tells nothing of its state before a follower has answered a later message. Its clock stands still throughout. */
-#include "engine/shard/archive.h"
-#include "engine/shard/barrier.h"
+#include "engine/shard/archive/archive.h"
+#include "engine/shard/backup/barrier.h"
 #include "engine/shard/confirmation.h"
-#include "engine/shard/cross_group.h"
-#include "engine/shard/history_gaps.h"
-#include "engine/shard/ring.h"
+#include "engine/shard/recovery/history_gaps.h"
+#include "engine/shard/ring/cross_group.h"
+#include "engine/shard/ring/ring.h"
 #include "engine/two_phase/messages.h"
 
 #include "member_rig.h"

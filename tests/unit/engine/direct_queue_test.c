@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/timed_wait.h"
-#include "engine/shard/direct_queue.h"
+#include "engine/shard/calls/direct_queue.h"
 #include "test.h"
 
 enum { CALLS = 600, NOW_NS = 1000, CALL_NS = 10000 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* A direct call that runs again after a wait for locks (engine/shard/direct.h). The simulator of the ring seldom makes that run conflict. */
-#include "engine/shard/direct.h"
+/* A direct call that runs again after a wait for locks (engine/shard/calls/direct.h). The simulator of the ring seldom makes that run conflict. */
+#include "engine/shard/calls/direct.h"
 
 #include "shard_rig.h"
 

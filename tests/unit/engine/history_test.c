@@ -4,7 +4,7 @@
 #include "engine/shard/internal.h"
 
 #include "engine/execute/prepare_transaction.h"
-#include "engine/shard/backup.h"
+#include "engine/shard/backup/backup.h"
 #include "engine/shard/health.h"
 #include "model/pending_gaps.h"
 #include "model/wire.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "engine/shard/barrier.h"
+#include "engine/shard/backup/barrier.h"
 
 #include "member_rig.h"
 

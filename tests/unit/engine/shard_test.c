@@ -6,7 +6,7 @@
 #include "engine/records/ownership.h"
 #include "engine/records/progress.h"
 #include "engine/records/stream.h"
-#include "engine/shard/rebalance.h"
+#include "engine/shard/ring/rebalance.h"
 
 #include "shard_rig.h"
 

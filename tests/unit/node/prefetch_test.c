@@ -5,7 +5,7 @@
  */
 #include "engine/execute/cold.h"
 #include "engine/records/ownership.h"
-#include "engine/shard/fetches.h"
+#include "engine/shard/calls/fetches.h"
 #include "engine/shard/internal.h"
 #include "model/live_read.h"
 #include "node/procedure/call.h"
