@@ -226,6 +226,28 @@ local function look_at_ring(say, keys)
   say.await("CHECK", '"locks":0,"commits":0,"queued_entries":0,"fault_count":0')
 end
 
+--- The disk of g3 hangs, and then the node is killed. One queue has its only entry in its head, and another has two.
+local function interrupt_deliveries(stage)
+  found_ring(stage)
+  tell(stage, THINGS)
+  local keys = keys_by_group(stage)
+  server.execute "sleep 1" -- until g3 has synced the end of that
+  stage:hang_at_sync(3, 1)
+  local _ <close> = stage:begin(('PUT Things {"P":"%s","K":0}'):format(keys[3][1]))
+  for k, key in ipairs { keys[0][1], keys[1][1], keys[1][1] } do
+    tell(stage, ('PUT Things {"P":"%s","K":%d,"Colour":"%s","Size":1}'):format(key, k, keys[3][1]))
+  end
+  await(stage, "STATS", '"index_queued":3,')
+  stage:kill()
+end
+
+local function look_at_deliveries(say)
+  say "check"
+  say.at(BEGIN_MS + MINUTE_MS, "--voters", "1", "--groups", "4")
+  say.await("SCAN Things/ByColour", '"count":3,')
+  say.await("CHECK", '"queued_entries":0,"fault_count":0')
+end
+
 local function addition(k, amount, ...)
   local updates = {}
   for i, key in ipairs { ... } do
@@ -1466,6 +1488,7 @@ return {
     ask = look_at_nulls,
   },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
+  { name = "queue_heads", format = 4, make = interrupt_deliveries, ask = look_at_deliveries },
   { name = "shared_locks", format = 4, make = interrupt_additions, ask = look_at_additions },
   {
     name = "token_pointers", format = 4,

@@ -155,7 +155,6 @@ void ring_check_remains(struct ring *ring)
 static const char *find_record(struct replica *replica, uint16_t partition)
 {
     uint8_t first[3] = { 0, (uint8_t)partition, PL_KIND_OUTBOX };
-    struct pl_outbox_pair pair;
     struct pl_bytes key, value;
     const char *found = NULL;
     int rc = pl_snapshot_renew(replica->snapshot);
@@ -166,7 +165,7 @@ static const char *find_record(struct replica *replica, uint16_t partition)
          rc = pl_snapshot_next(replica->snapshot, &key, &value))
         if (key.data[2] == PL_KIND_LOCK || key.data[2] == PL_KIND_COMMIT)
             found = key.data[2] == PL_KIND_LOCK ? "a LOCK record remains" : "a COMMIT record remains";
-        else if (key.data[2] == PL_KIND_OUTBOX && !pl_outbox_read_head_key(key, &pair))
+        else if (pl_outbox_holds_record(key, value))
             found = "an index entry remains in its queue";
     pl_snapshot_reset(replica->snapshot);
     return found;

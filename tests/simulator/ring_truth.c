@@ -282,7 +282,6 @@ static bool has_amounts(const struct pl_effect *effect)
 static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *effect)
 {
     enum pl_key_kind kind = (enum pl_key_kind)effect->key.data[2];
-    struct pl_outbox_pair pair;
 
     if (kind == PL_KIND_STREAM)
         note_stream_record(ring, pl_get_be16(effect->key.data), effect->key);
@@ -298,7 +297,7 @@ static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *
         ring_barrier_aim(ring);
     ring->events[RING_PREPARES] += kind == PL_KIND_LOCK;
     ring->events[RING_COMMITS] += kind == PL_KIND_COMMIT;
-    ring->events[RING_QUEUED] += kind == PL_KIND_OUTBOX && !pl_outbox_read_head_key(effect->key, &pair);
+    ring->events[RING_QUEUED] += pl_outbox_holds_record(effect->key, effect->value);
 }
 
 /* During a barrier, locks are still released and index entries delivered. */

@@ -224,11 +224,12 @@ static bool find_in_record(const struct question *question, struct pl_bytes reco
 static int find_queued(struct pl_snapshot *snapshot, const struct question *question, uint64_t drawn,
                        struct pl_outbox_entry *out)
 {
+    struct pl_write_view view = { .snapshot = snapshot };
+
     for (uint64_t number = drawn; number > question->applied; number--) {
-        uint8_t key[PL_OUTBOX_KEY_BYTES];
         struct pl_bytes record;
         int rc = drawn - number < QUEUE_RECORDS_MAX
-                     ? pl_snapshot_get(snapshot, pl_outbox_key(key, question->pair, number), &record)
+                     ? pl_outbox_get_record(&view, question->pair, number, &record)
                      : PL_ENOTFOUND;
 
         if (rc != 0)

@@ -446,7 +446,8 @@ static int push_queued(const struct pl_index_work *work, bool may_throttle, int 
             "see perilune ring",
             (int)work->table->name.len, work->table->name.data);
     if (rc == 0)
-        rc = pl_outbox_push(work->view, work->partition, work->table->id, entries, work->change);
+        rc =
+            pl_outbox_push(work->routes, work->view, work->partition, work->table->id, entries, work->change);
     pl_buf_deinit(work->queued);
     return rc;
 }

@@ -8,6 +8,7 @@
 #include "engine/records/change.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     BUCKETS = 1024,
@@ -16,7 +17,7 @@ enum {
     STEP_MS = 5,
     REMOVE_MS = 50, /* a batch of its own would delay the next client's write, so removals are collected */
     REMOVE_RECORDS_MAX = 4096,
-    KEEP_MS = 500, /* under load, so that one change removes many records of a queue */
+    KEEP_MS = 2000, /* under load, so that the next record replaces the last, or one change removes many */
     KEPT_BYTES_MAX = PL_OUTBOX_BYTES_MAX / 16, /* for one target */
     TIMEOUT_MS = 50,
     TIMEOUT_DOUBLINGS_MAX = 4,
@@ -120,11 +121,6 @@ void pl_outbox_free(struct pl_outbox *outbox)
     free(outbox);
 }
 
-const uint64_t *pl_outbox_queued_bytes(const struct pl_outbox *outbox)
-{
-    return outbox->queued_bytes;
-}
-
 struct pl_outbox_stats pl_outbox_stats(const struct pl_outbox *outbox)
 {
     return outbox->stats;
@@ -139,6 +135,22 @@ static struct queue **slot_of(struct pl_outbox *outbox, struct pl_outbox_pair pa
     while (*at != NULL && ((*at)->pair.source != pair.source || (*at)->pair.target != pair.target))
         at = &(*at)->next_in_bucket;
     return at;
+}
+
+static uint64_t acknowledged(void *state, struct pl_outbox_pair pair)
+{
+    const struct queue *queue = *slot_of(state, pair);
+
+    return queue != NULL ? queue->acknowledged : 0;
+}
+
+struct pl_outbox_routes pl_outbox_routes(struct pl_outbox *outbox, const uint32_t *epochs,
+                                         pl_feature_set features)
+{
+    return (struct pl_outbox_routes){ .epochs = epochs,
+                                      .queued_bytes = outbox->queued_bytes,
+                                      .acknowledged = features & PL_FEATURE_RELEASE_7 ? acknowledged : NULL,
+                                      .state = outbox };
 }
 
 static void activate(struct pl_outbox *outbox, struct queue *queue)
@@ -281,7 +293,8 @@ int pl_outbox_reserve(struct pl_outbox *outbox, const uint32_t *epochs, struct p
         if (queue == NULL)
             return PL_ENOMEM;
         if (!queue->is_own)
-            adopt(outbox, queue, &(struct pl_outbox_head){ head.removed, head.removed, 0 }, 0);
+            adopt(outbox, queue, &(struct pl_outbox_head){ .drawn = head.removed, .removed = head.removed },
+                  0);
     }
     return 0;
 }
@@ -468,16 +481,15 @@ static void cover_records(struct queue *queue, uint64_t catalog_version)
 /* The snapshot has only what is applied, and only that may be told to another group. */
 static void send_records(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
 {
+    struct pl_write_view applied = { .snapshot = turn->writer.view->snapshot };
     struct pl_buf *message = &outbox->rpcs->message;
 
     cover_records(queue, turn->writer.catalog->tables->catalog_version);
     while (queue->sent < queue->covered && queue->sent - queue->acknowledged < WINDOW_RECORDS &&
            message->len < MESSAGE_BYTES) {
-        uint8_t key[PL_OUTBOX_KEY_BYTES];
         struct pl_bytes record;
 
-        if (pl_snapshot_get(turn->writer.view->snapshot, pl_outbox_key(key, queue->pair, queue->sent + 1),
-                            &record) != 0)
+        if (pl_outbox_get_record(&applied, queue->pair, queue->sent + 1, &record) != 0)
             break;
         if (message->len == 0)
             begin_delivery(outbox, queue);
@@ -549,21 +561,11 @@ void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn,
 /* Delete the records up to `last`, or the first of them. A failure leaves them for the next time. */
 static void remove_records(struct queue *queue, struct pl_leader_turn *turn, uint64_t last)
 {
-    struct pl_outbox_head head = { queue->drawn, queue->removed, queue->bytes };
     struct pl_buf *change = &turn->writer.evaluator->change;
+    uint64_t end = MIN(last, queue->removed + REMOVE_RECORDS_MAX);
 
     pl_buf_clear(change);
-    while (head.removed < last && head.removed - queue->removed < REMOVE_RECORDS_MAX) {
-        uint8_t bytes[PL_OUTBOX_KEY_BYTES];
-        struct pl_bytes key = pl_outbox_key(bytes, queue->pair, ++head.removed), record;
-
-        if (pl_write_view_get(turn->writer.view, key, &record) != 0)
-            return;
-        head.bytes -= record.len;
-        pl_change_delete(change, key);
-    }
-    pl_outbox_put_head(change, queue->pair, &head);
-    if (head.removed > queue->removed && pl_buf_status(change) == 0)
+    if (pl_outbox_remove(turn->writer.view, queue->pair, end, change) == 0 && change->len > 0)
         (void)turn->writer.append(&turn->writer, queue->pair.source, pl_buf_view(change), PL_JOURNAL_SHRINK);
 }
 
@@ -595,10 +597,9 @@ static void deliver_here(struct queue *queue, struct pl_leader_turn *turn)
     if (!turn->may_write(turn) || pl_inbox_get(turn->writer.view, queue->pair, &last) != 0)
         return;
     for (; last < queue->drawn && turn->may_write(turn); last++) {
-        uint8_t key[PL_OUTBOX_KEY_BYTES];
         struct pl_bytes record;
 
-        if (pl_write_view_get(turn->writer.view, pl_outbox_key(key, queue->pair, last + 1), &record) != 0 ||
+        if (pl_outbox_get_record(turn->writer.view, queue->pair, last + 1, &record) != 0 ||
             pl_outbox_apply(turn, queue->pair, last + 1, record) != 0)
             break;
     }

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_OUTBOX_SENDER_H
 #define PL_ENGINE_OUTBOX_SENDER_H
 
+#include "base/feature.h"
 #include "engine/execute/leader_turn.h"
 #include "storage/ring/rpc.h"
 
@@ -11,7 +12,7 @@
  *
  *     removed ≤ acknowledged ≤ sent ≤ drawn
  *
- * While writes go on, acknowledged records stay for up to half a second, so that one change removes many. They cost a step nothing.
+ * While writes go on, acknowledged records stay for up to 2 s, so that few need a change of their own. They cost a step nothing.
  *
  * A queue that keeps a reply waiting for 3 s is *lagging*: nobody waits for it until it is empty. While its group stays
  * silent, other queues to that group lag after their first time-out. All functions belong to the shard's thread.
@@ -23,8 +24,9 @@ struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_co
 /** Waiters are called with a NULL turn. NULL is allowed. */
 void pl_outbox_free(struct pl_outbox *outbox);
 
-/** For struct pl_outbox_routes. Lives as long as the outbox. */
-const uint64_t *pl_outbox_queued_bytes(const struct pl_outbox *outbox);
+/** For evaluations in a database with these `features`. The result is good as long as the outbox and `epochs`. */
+struct pl_outbox_routes pl_outbox_routes(struct pl_outbox *outbox, const uint32_t *epochs,
+                                         pl_feature_set features);
 
 /** The group owns this partition from now on, and all its records are applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_outbox_load(struct pl_outbox *outbox, const struct pl_leader_turn *turn, uint16_t partition);

@@ -3,7 +3,7 @@
 
 #include "engine/records/change.h"
 
-enum { OTHER_AT = 7, NUMBER_AT = 9, INBOX_KEY_BYTES = NUMBER_AT, ID_AT = 3 };
+enum { OTHER_AT = 7, NUMBER_AT = 9, INBOX_KEY_BYTES = NUMBER_AT, ID_AT = 3, HEAD_BYTES = 3 * 8 };
 enum { CHANGES_CLAIM = 2 }; /* no item field begins with this byte */
 
 static void begin_key(uint8_t *key, enum pl_key_kind kind, uint16_t partition, uint16_t other)
@@ -39,6 +39,8 @@ int pl_outbox_read_head(struct pl_bytes value, struct pl_outbox_head *out)
     out->drawn = pl_fields_take_u64(&in);
     out->removed = pl_fields_take(&in, 8, out->drawn);
     out->bytes = pl_fields_take_u64(&in);
+    out->record = in.rest;
+    pl_fields_require(&in, out->record.len == 0 || out->drawn == out->removed + 1);
     return in.failed ? PL_ECORRUPT : 0;
 }
 
@@ -63,6 +65,7 @@ void pl_outbox_put_head(struct pl_buf *change, struct pl_outbox_pair pair, const
     pl_fields_put(change, head->drawn, 8);
     pl_fields_put(change, head->removed, 8);
     pl_fields_put(change, head->bytes, 8);
+    pl_buf_append(change, head->record.data, head->record.len);
     pl_change_end_put(change, begun);
 }
 
@@ -75,8 +78,66 @@ int pl_outbox_is_needed(const struct pl_outbox_routes *routes, const struct pl_w
 
     if (routes->epochs[pair.target] == 0)
         return 1;
+    if (routes->queued_bytes != NULL && routes->queued_bytes[pair.target] == 0)
+        return 0;
     rc = pl_outbox_get_head(view, pair, &head);
     return rc != 0 ? rc : head.drawn > head.removed;
+}
+
+/* ---- records ------------------------------------------------------------------------------------------ */
+
+bool pl_outbox_holds_record(struct pl_bytes key, struct pl_bytes value)
+{
+    struct pl_outbox_pair pair;
+
+    return key.data[2] == PL_KIND_OUTBOX && (!pl_outbox_read_head_key(key, &pair) || value.len > HEAD_BYTES);
+}
+
+/* The head comes first, because a record can move from there to its own key while another thread reads. */
+int pl_outbox_get_record(const struct pl_write_view *view, struct pl_outbox_pair pair, uint64_t number,
+                         struct pl_bytes *out)
+{
+    uint8_t key[PL_OUTBOX_KEY_BYTES];
+    struct pl_outbox_head head;
+    int rc = pl_outbox_get_head(view, pair, &head);
+
+    if (rc != 0)
+        return rc;
+    if (number <= head.removed || number > head.drawn)
+        return PL_ENOTFOUND;
+    if (head.record.len == 0)
+        return pl_write_view_get(view, pl_outbox_key(key, pair, number), out);
+    *out = head.record;
+    return 0;
+}
+
+static struct pl_outbox_head emptied(const struct pl_outbox_head *head)
+{
+    return (struct pl_outbox_head){ .drawn = head->drawn, .removed = head->drawn };
+}
+
+int pl_outbox_remove(const struct pl_write_view *view, struct pl_outbox_pair pair, uint64_t last,
+                     struct pl_buf *change)
+{
+    struct pl_outbox_head head;
+    int rc = pl_outbox_get_head(view, pair, &head);
+
+    if (rc != 0 || last <= head.removed)
+        return rc;
+    if (head.record.len > 0)
+        head = emptied(&head);
+    while (head.removed < last) {
+        uint8_t bytes[PL_OUTBOX_KEY_BYTES];
+        struct pl_bytes key = pl_outbox_key(bytes, pair, ++head.removed), record;
+
+        rc = pl_write_view_get(view, key, &record);
+        if (rc != 0)
+            return rc == PL_ENOTFOUND ? PL_ECORRUPT : rc;
+        head.bytes -= record.len;
+        pl_change_delete(change, key);
+    }
+    pl_outbox_put_head(change, pair, &head);
+    return pl_buf_status(change);
 }
 
 /* ---- entries ------------------------------------------------------------------------------------------ */
@@ -120,43 +181,71 @@ bool pl_outbox_is_full(const struct pl_outbox_routes *routes, struct pl_bytes en
     return false;
 }
 
-/* Append those for `target`. Returns the next higher target that an entry has, or UINT32_MAX. */
-static uint32_t copy_entries(struct pl_bytes entries, int32_t target, struct pl_buf *out)
+/* The lowest target above `after` that an entry has, or UINT32_MAX. */
+static uint32_t next_target(struct pl_bytes entries, int32_t after)
 {
     struct pl_fields in = { .rest = entries };
     struct pl_outbox_entry entry;
     uint32_t next = UINT32_MAX;
 
-    for (const char *at = in.rest.data; pl_outbox_take_entry(&in, &entry); at = in.rest.data) {
-        if (target_of(&entry) == target)
-            pl_buf_append(out, at, (size_t)(in.rest.data - at));
-        else if (target_of(&entry) > target && target_of(&entry) < next)
+    while (pl_outbox_take_entry(&in, &entry))
+        if (target_of(&entry) > after && target_of(&entry) < next)
             next = target_of(&entry);
-    }
     return next;
 }
 
-int pl_outbox_push(const struct pl_write_view *view, uint16_t source, uint32_t table_id,
-                   struct pl_bytes entries, struct pl_buf *change)
+static void write_record(uint32_t table_id, struct pl_bytes entries, uint16_t target, struct pl_buf *out)
 {
-    for (uint32_t target = copy_entries(entries, -1, change); target != UINT32_MAX;) {
-        struct pl_outbox_pair pair = { source, (uint16_t)target };
-        uint8_t key[PL_OUTBOX_KEY_BYTES];
-        struct pl_outbox_head head;
-        size_t begun, value_at;
-        int rc = pl_outbox_get_head(view, pair, &head);
+    struct pl_fields in = { .rest = entries };
+    struct pl_outbox_entry entry;
 
-        if (rc != 0)
-            return rc;
-        begun = pl_change_begin_put(change, pl_outbox_key(key, pair, ++head.drawn));
-        value_at = change->len;
-        pl_fields_put(change, table_id, 4);
-        target = copy_entries(entries, pair.target, change);
-        pl_change_end_put(change, begun);
-        head.bytes += change->len - value_at;
-        pl_outbox_put_head(change, pair, &head);
-    }
+    pl_buf_clear(out);
+    pl_fields_put(out, table_id, 4);
+    for (const char *at = in.rest.data; pl_outbox_take_entry(&in, &entry); at = in.rest.data)
+        if (target_of(&entry) == target)
+            pl_buf_append(out, at, (size_t)(in.rest.data - at));
+}
+
+static int push_record(const struct pl_outbox_routes *routes, const struct pl_write_view *view,
+                       struct pl_outbox_pair pair, struct pl_bytes record, struct pl_buf *change)
+{
+    bool may_use_head = routes->acknowledged != NULL;
+    uint8_t key[PL_OUTBOX_KEY_BYTES];
+    struct pl_outbox_head head;
+    int rc = pl_outbox_get_head(view, pair, &head);
+
+    if (rc != 0)
+        return rc;
+    if (head.record.len > 0 && may_use_head && routes->acknowledged(routes->state, pair) >= head.drawn)
+        head = emptied(&head);
+    if (head.record.len > 0)
+        pl_change_put(change, pl_outbox_key(key, pair, head.drawn), head.record);
+    head.record = may_use_head && head.drawn == head.removed ? record : pl_str("");
+    head.drawn++;
+    head.bytes += record.len;
+    if (head.record.len == 0)
+        pl_change_put(change, pl_outbox_key(key, pair, head.drawn), record);
+    pl_outbox_put_head(change, pair, &head);
     return pl_buf_status(change);
+}
+
+int pl_outbox_push(const struct pl_outbox_routes *routes, const struct pl_write_view *view, uint16_t source,
+                   uint32_t table_id, struct pl_bytes entries, struct pl_buf *change)
+{
+    struct pl_buf record = { 0 };
+    int rc = 0;
+
+    for (uint32_t target = next_target(entries, -1); target != UINT32_MAX && rc == 0;
+         target = next_target(entries, (int32_t)target)) {
+        struct pl_outbox_pair pair = { source, (uint16_t)target };
+
+        write_record(table_id, entries, pair.target, &record);
+        rc = pl_buf_status(&record);
+        if (rc == 0)
+            rc = push_record(routes, view, pair, pl_buf_view(&record), change);
+    }
+    pl_buf_deinit(&record);
+    return rc;
 }
 
 /* ---- the inbox ---------------------------------------------------------------------------------------- */

@@ -32,12 +32,10 @@ int pl_transit_each(struct pl_snapshot *snapshot, const struct pl_ownership *own
 static int count_one(void *state, struct pl_bytes key, struct pl_bytes value)
 {
     struct pl_transit *transit = state;
-    struct pl_outbox_pair pair;
 
-    (void)value;
     transit->locks += key.data[2] == PL_KIND_LOCK;
     transit->commits += key.data[2] == PL_KIND_COMMIT;
-    transit->queued += key.data[2] == PL_KIND_OUTBOX && !pl_outbox_read_head_key(key, &pair);
+    transit->queued += pl_outbox_holds_record(key, value);
     return 0;
 }
 

@@ -3,17 +3,14 @@
 
 #include "base/timed_wait.h"
 
+#include <sys/param.h>
+
 enum {
     PAUSE_MS_MAX = 4,
     SLOW_COMMIT_MS = 2, /* if none is quicker, the disk or the link sets the pace */
     WINDOW_MS = 2000,
     AVERAGE_WEIGHT = 8,
 };
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static void measure(struct pl_commit_pause *pause, uint64_t took_ns, uint64_t now_ns)
 {
@@ -25,15 +22,15 @@ static void measure(struct pl_commit_pause *pause, uint64_t took_ns, uint64_t no
         pause->quickest_ns[1] = pause->quickest_ns[0];
         pause->quickest_ns[0] = took_ns;
     }
-    pause->quickest_ns[0] = least(pause->quickest_ns[0], took_ns);
+    pause->quickest_ns[0] = MIN(pause->quickest_ns[0], took_ns);
     /* One stall must not pass for lasting load. */
-    took_ns = least(took_ns, 2 * PAUSE_MS_MAX * PL_MS_NS);
+    took_ns = MIN(took_ns, 2 * PAUSE_MS_MAX * PL_MS_NS);
     pause->usual_ns = (pause->usual_ns * (AVERAGE_WEIGHT - 1) + took_ns) / AVERAGE_WEIGHT;
 }
 
 static bool waits_for_processor(const struct pl_commit_pause *pause)
 {
-    uint64_t quickest_ns = least(pause->quickest_ns[0], pause->quickest_ns[1]);
+    uint64_t quickest_ns = MIN(pause->quickest_ns[0], pause->quickest_ns[1]);
 
     return quickest_ns < SLOW_COMMIT_MS * PL_MS_NS && pause->usual_ns > 2 * quickest_ns;
 }
@@ -43,7 +40,7 @@ void pl_commit_pause_note(struct pl_commit_pause *pause, const struct pl_applied
     measure(pause, entry->applied_ns - entry->closed_ns, entry->applied_ns);
     pause->awaited_writes = entry->waiting_count + entry->write_count;
     pause->end_ns = entry->write_count >= PL_FULL_ENTRY_WRITES && waits_for_processor(pause)
-                        ? entry->applied_ns + least(pause->usual_ns, PAUSE_MS_MAX * PL_MS_NS)
+                        ? entry->applied_ns + MIN(pause->usual_ns, PAUSE_MS_MAX * PL_MS_NS)
                         : 0;
 }
 

@@ -17,9 +17,15 @@ bool pl_shard_is_confirmed(const struct pl_shard *shard, uint64_t ticket)
     return pl_shard_leads(shard) && pl_group_confirmed(shard->group) >= ticket;
 }
 
+/* A sole voter is its own majority, so even the tickets that it has not taken yet are confirmed. */
+static bool leads_as_sole_voter(const struct pl_shard *shard)
+{
+    return pl_shard_is_confirmed(shard, UINT64_MAX);
+}
+
 bool pl_shard_needs_confirmation(const struct pl_shard *shard)
 {
-    return shard->member && !pl_shard_is_confirmed(shard, UINT64_MAX);
+    return shard->member && !leads_as_sole_voter(shard);
 }
 
 bool pl_shard_is_confirming(const struct pl_shard *shard)

@@ -29,25 +29,40 @@ static void end_queue(struct transit_walk *walk)
     walk->left = (struct pl_outbox_head){ 0 };
 }
 
+static bool is_valid_record(struct pl_bytes record)
+{
+    struct pl_fields in = { .rest = record };
+    struct pl_outbox_entry entry;
+
+    (void)pl_fields_take_u32(&in);
+    while (pl_outbox_take_entry(&in, &entry))
+        continue;
+    return !in.failed;
+}
+
+static bool is_valid_head(struct pl_bytes value, struct pl_outbox_head *left)
+{
+    if (pl_outbox_read_head(value, left) != 0)
+        return false;
+    if (left->record.len == 0)
+        return true;
+    left->removed++;
+    return is_valid_record(left->record);
+}
+
 static bool is_valid_in_queue(struct transit_walk *walk, struct pl_bytes key, struct pl_bytes value)
 {
     uint8_t next[PL_OUTBOX_KEY_BYTES];
-    struct pl_fields in = { .rest = value };
-    struct pl_outbox_entry entry;
     struct pl_outbox_pair pair;
 
     if (pl_outbox_read_head_key(key, &pair)) {
         end_queue(walk);
         walk->pair = pair;
-        return pl_outbox_read_head(value, &walk->left) == 0;
+        return is_valid_head(value, &walk->left);
     }
-    if (walk->left.removed == walk->left.drawn ||
-        !pl_bytes_equal(key, pl_outbox_key(next, walk->pair, ++walk->left.removed)))
-        return false;
-    (void)pl_fields_take_u32(&in);
-    while (pl_outbox_take_entry(&in, &entry))
-        continue;
-    return !in.failed;
+    return walk->left.removed != walk->left.drawn &&
+           pl_bytes_equal(key, pl_outbox_key(next, walk->pair, ++walk->left.removed)) &&
+           is_valid_record(value);
 }
 
 static bool is_valid_lock(struct pl_bytes key, struct pl_bytes value)

@@ -21,6 +21,12 @@ static void begin(void)
     rig_open(&source, 1);
 }
 
+static void begin_without_feature(void)
+{
+    begin();
+    source.routes = pl_outbox_routes(source.outbox, source.epochs, 0);
+}
+
 static void carry(struct rig *from, struct rig *to)
 {
     rig_take(from, &messages);
@@ -63,16 +69,51 @@ static uint64_t delivered(void)
     return last;
 }
 
-static void under_load_one_change_removes_many_records(void)
+static bool has_own_key(uint64_t number)
+{
+    uint8_t key[PL_OUTBOX_KEY_BYTES];
+    struct pl_bytes record;
+
+    return pl_write_view_get(&source.evaluator.view, pl_outbox_key(key, pair, number), &record) == 0;
+}
+
+static void a_record_replaces_one_that_has_arrived(void)
 {
     uint64_t changes;
 
     begin();
-    write_every_10_ms(400);
-    CHECK(delivered() == 40 && head().removed == 0 && pl_outbox_stats(source.outbox).records == 0);
+    changes = source.batch;
+    write_every_10_ms(3000);
+    CHECK(delivered() == 300 && source.batch == changes + 300);
+    CHECK(head().removed == 299 && head().bytes == head().record.len && !has_own_key(300));
+}
+
+static void a_record_that_has_not_arrived_gets_its_own_key(void)
+{
+    begin();
+    write_item();
+    write_item();
+    CHECK(head().removed == 0 && head().record.len == 0 && has_own_key(1) && has_own_key(2));
+    exchange();
+    CHECK(delivered() == 2);
+    rig_pass_ms(&source, 50);
+    rig_pass_ms(&source, 50);
+    CHECK(head().removed == 2 && head().bytes == 0 && !has_own_key(1) && !has_own_key(2));
+    write_item();
+    CHECK(head().record.len > 0);
+}
+
+static void without_the_feature_one_change_removes_many_records(void)
+{
+    uint64_t changes;
+
+    begin_without_feature();
+    write_every_10_ms(1900);
+    CHECK(delivered() == 190 && head().removed == 0 && pl_outbox_stats(source.outbox).records == 0);
+    CHECK(head().record.len == 0 && has_own_key(1));
     changes = source.batch;
     write_every_10_ms(200);
-    CHECK(head().removed >= 50 && source.batch == changes + 20 + 1);
+    CHECK(head().removed >= 200 && source.batch == changes + 20 + 1);
 }
 
 static void all_records_go_soon_after_the_last_write(void)
@@ -86,7 +127,7 @@ static void all_records_go_soon_after_the_last_write(void)
 
 static void acknowledged_records_never_throttle_writes(void)
 {
-    begin();
+    begin_without_feature();
     while (head().bytes < PL_OUTBOX_BYTES_MAX / 16) {
         write_item();
         exchange();
@@ -108,7 +149,7 @@ static void a_record_that_has_not_arrived_is_never_removed(void)
 
 static void a_new_leader_removes_the_kept_records_at_once_although_writes_go_on(void)
 {
-    begin();
+    begin_without_feature();
     write_every_10_ms(100);
     pl_outbox_give_up(source.outbox, PL_OUTBOX_ALL);
     rig_pass_ms(&source, 0);
@@ -134,7 +175,9 @@ static void kept_records_go_at_once_when_the_group_gains_their_target(void)
 
 int main(void)
 {
-    RUN(under_load_one_change_removes_many_records);
+    RUN(a_record_replaces_one_that_has_arrived);
+    RUN(a_record_that_has_not_arrived_gets_its_own_key);
+    RUN(without_the_feature_one_change_removes_many_records);
     RUN(all_records_go_soon_after_the_last_write);
     RUN(acknowledged_records_never_throttle_writes);
     RUN(a_record_that_has_not_arrived_is_never_removed);

@@ -202,7 +202,24 @@ static void the_head_of_an_outbox(void)
     CHECK(is(effect.key, "0003 1b 00000000 0009 0000000000000000"));
     CHECK(is(effect.value, "0700000000000000 0500000000000000 0201000000000000"));
     CHECK(pl_outbox_read_head_key(effect.key, &found) && found.source == 3 && found.target == 9);
-    CHECK(pl_outbox_read_head(effect.value, &read) == 0 && memcmp(&read, &head, sizeof head) == 0);
+    CHECK(pl_outbox_read_head(effect.value, &read) == 0 && read.drawn == 7 && read.removed == 5);
+    CHECK(read.bytes == 0x0102 && read.record.len == 0 && !pl_outbox_holds_record(effect.key, effect.value));
+    pl_buf_deinit(&change);
+}
+
+static void the_head_of_an_outbox_with_its_only_record(void)
+{
+    struct pl_outbox_head head = { .drawn = 7, .removed = 6, .bytes = 2, .record = pl_str("ab") }, read;
+    struct pl_buf change = { 0 };
+    struct pl_effect effect;
+
+    pl_outbox_put_head(&change, pair, &head);
+    effect = only_put(&change);
+    CHECK(is(effect.value, "0700000000000000 0600000000000000 0200000000000000 6162"));
+    CHECK(pl_outbox_read_head(effect.value, &read) == 0 && is(read.record, "6162"));
+    CHECK(pl_outbox_holds_record(effect.key, effect.value));
+    CHECK(pl_outbox_read_head(golden("0700000000000000 0500000000000000 0200000000000000 6162"), &read) ==
+          PL_ECORRUPT);
     pl_buf_deinit(&change);
 }
 
@@ -296,6 +313,7 @@ int main(void)
     RUN(the_lock_key_of_an_item);
     RUN(a_commit_record);
     RUN(the_head_of_an_outbox);
+    RUN(the_head_of_an_outbox_with_its_only_record);
     RUN(the_entries_of_an_outbox);
     RUN(an_inbox_record);
     RUN(the_ring_metadata);

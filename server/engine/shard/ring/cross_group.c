@@ -98,9 +98,12 @@ static struct pl_leader_turn turn_of(struct pl_shard *shard)
 
 static void set_crossing(struct pl_shard *shard, bool crosses)
 {
+    struct pl_cross_group *x = shard->cross_group;
+
+    x->routes = pl_outbox_routes(x->outbox, pl_shard_own_epochs(shard), pl_shard_catalog(shard)->features);
     shard->crosses_groups = crosses;
-    shard->evaluator.routes = crosses ? &shard->cross_group->routes : NULL;
-    shard->evaluator.locks = crosses ? shard->cross_group->locks : NULL;
+    shard->evaluator.routes = crosses ? &x->routes : NULL;
+    shard->evaluator.locks = crosses ? x->locks : NULL;
 }
 
 static void drop_oldest_letter(struct pl_cross_group *x)
@@ -643,7 +646,7 @@ struct pl_cross_group *pl_cross_group_new(struct pl_shard *shard)
         pl_cross_group_free(x);
         return NULL;
     }
-    x->routes = (struct pl_outbox_routes){ pl_shard_own_epochs(shard), pl_outbox_queued_bytes(x->outbox) };
+    x->routes = pl_outbox_routes(x->outbox, pl_shard_own_epochs(shard), 0);
     return x;
 }
 
