@@ -63,9 +63,12 @@ async function addedMs(ring, workload, pairs = RUNS) {
   return delayed - direct;
 }
 
-/** A consistent get takes one round trip. A slow one must not make the others look short. @param {Ring} ring */
+/**
+ * A consistent get takes one round trip to the leader, and one for its confirmation. A slow one must not make the others look short.
+ * @param {Ring} ring
+ */
 async function oneTripMs(ring) {
-  const ms = await addedMs(ring, { next: () => ({ line: 'GET Items {"Id":1} CONSISTENT' }) }, 9);
+  const ms = await addedMs(ring, { next: () => ({ line: 'GET Items {"Id":1} CONSISTENT' }) }, 9) / 2;
   if (ms < DELAY_MS) throw new Error("the nodes do not use the delayed links");
   return Math.min(ms, 2 * DELAY_MS + 2);
 }
@@ -114,7 +117,7 @@ async function measureCpu(six) {
 }
 
 if (!(RUNS >= 1 && RUN_MS > 0 && DELAY_MS > 0 && DELAY_MS <= 100 && GROUPS >= 2 && GROUPS <= 5) || values.row?.some((name) => !(name in WORKLOADS)))
-  throw new Error(`expected positive numbers, a delay of at most 100 ms (for the leases), 2 to 5 groups, and rows among ${Object.keys(WORKLOADS).join(", ")}`);
+  throw new Error(`expected positive numbers, a delay of at most 100 ms (for the elections), 2 to 5 groups, and rows among ${Object.keys(WORKLOADS).join(", ")}`);
 const ring = await Ring.open(directory, 6, GROUPS);
 for (const [name, part] of Object.entries(PARTS)) {
   if (positionals.includes(name) || !positionals.some((word) => word in PARTS)) await part(ring);

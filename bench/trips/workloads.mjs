@@ -84,13 +84,13 @@ export const WORKLOADS = {
   "call": { trips: 2, next: () => ({ line: `CALL count ${json({ id: any(ITEMS) })}`, adds: { Counters: 1 } }) },
   "token-spread": { trips: 4, cpu: 1.25, next: (ring, apart) => count(ring, apart, anyKey(apart)) },
   "token-hot": { pace: 4, cpu: 1.6, next: (ring, apart) => count(ring, apart, 1) },
-  "gets-10": { trips: 3, pace: 4, next: () => gets(10) },
-  "gets-100": { trips: 3, cpu: 2, next: () => gets(100) },
+  "gets-10": { trips: 5, pace: 4, next: () => gets(10) },
+  "gets-100": { trips: 5, cpu: 2, next: () => gets(100) },
   "gets-1000": { trips: 5, next: () => gets(1000) },
   "gets-6000": { trips: 5, next: () => gets(6000) },
   "comment": { trips: 5, pace: 3, next: (ring, apart, article = anyKey(apart)) =>
     ({ line: `CALL comment ${json({ article, user: otherKey(ring, apart, article), no: 1e6 + ++serial })}`, adds: { Comments: 1 } }) },
-  "feed": { trips: 2, next: () => ({ line: `CALL feed ${json({ user: any(50) })}`, result: 60 }) },
+  "feed": { trips: 4, next: () => ({ line: `CALL feed ${json({ user: any(50) })}`, result: 60 }) },
   "new-order": { trips: 7, pace: 1, cpu: 1.6, next: () => order("new_order") },
   "warehouse-order": { trips: 5, cpu: 1.6, next: () => order("warehouse_order") },
 };
