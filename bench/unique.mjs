@@ -1,5 +1,5 @@
 // What a unique global index costs: node bench/unique.mjs DIRECTORY [--quick]
-// It prints the server's CPU time for a request, with 16 connections, and for how long adding the index refuses sign-ups.
+// It prints the server's CPU time for a request, with 16 connections, and for how long adding the index delays sign-ups.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { client, cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
 import { median } from "./support/server.mjs";
@@ -15,14 +15,15 @@ const MODULE = `return { procedures = { sign_up = function(db, args)
   db:put("Recipe", { Id = args.id, Mail = args.mail, Name = "Ada" })
 end } }`;
 const byMail = (/** @type {boolean} */ unique) => ({ indexes: { ByMail: { partition_key: "Mail:S", unique } } });
-const TABLES = { Plain: byMail(false), Unique: byMail(true), Recipe: {}, Filled: {} };
+// New users have their own table, so that Plain and Unique keep the same size.
+const TABLES = { Plain: byMail(false), Unique: byMail(true), SignUps: byMail(true), Recipe: {}, Filled: {} };
 
 const newUser = (/** @type {string} */ table, /** @type {string | number} */ id) => `PUT ${table} {"Id":${id},"Mail":"${id}@example.org","Name":"Ada"}`;
 const rename = (/** @type {string} */ table) => `UPDATE ${table} {"Id":<${USERS}>} SET Name = "n<id>"`;
 
 /** A title, the request with the unique index, and the one that it is compared with. */
 const ROWS = [
-  ["a new user, against the recipe with a second table", newUser("Unique", "<id>"), 'CALL sign_up {"id":<id>,"mail":"<id>@example.org"}'],
+  ["a new user, against the recipe with a second table", newUser("SignUps", "<id>"), 'CALL sign_up {"id":<id>,"mail":"<id>@example.org"}'],
   ["a write that changes no value, against a plain global index", rename("Unique"), rename("Plain")],
 ];
 
@@ -83,12 +84,12 @@ async function timeFill(nodes) {
   return (performance.now() - begunMs) / 1000;
 }
 
-let refusedSeconds = 0;
+let delayedSeconds = 0;
 console.log(`${PROGRAM}\n\n| where | request | unique index, µs | the other, µs | ratio |\n|---|---|---|---|---|`);
 for (const count of [1, 4]) {
   const nodes = await start(count);
   await compare(nodes, count === 1 ? "one server" : "a ring of four nodes");
-  if (count === 1) refusedSeconds = await timeFill(nodes);
+  if (count === 1) delayedSeconds = await timeFill(nodes);
   await nodes.remove();
 }
-console.log(`\nAdding the index to ${FILLED.toLocaleString("en-US")} items on one server refuses sign-ups for ${refusedSeconds.toFixed(1)} s.`);
+console.log(`\nAdding the index to ${FILLED.toLocaleString("en-US")} items on one server delays sign-ups for ${delayedSeconds.toFixed(1)} s.`);
