@@ -84,19 +84,30 @@ static void write_placeholders(struct pl_buf *out, struct pl_item key, bool has_
     pl_json_end_object(&w);
 }
 
-/* An index's name needs no escapes in JSON. */
+/* `quoted` is the index's name in JSON, where it needs no escapes. NULL: the table has no such index. */
+static const struct pl_index *find_index(const struct pl_table *table, struct pl_bytes quoted)
+{
+    return quoted.len > 2 ? pl_table_index(table, pl_bytes(quoted.data + 1, quoted.len - 2)) : NULL;
+}
+
+/* A global index has no consistent query, but a lookup. */
 static bool write_query(struct attempt *a, struct pl_bytes duplicate)
 {
-    struct pl_bytes index = pl_json_member_find(duplicate, "index", &a->arena);
+    const struct pl_table *table = a->import->table;
+    const struct pl_index *index = find_index(table, pl_json_member_find(duplicate, "index", &a->arena));
+    struct pl_bytes value = pl_json_member_find(duplicate, "key", &a->arena);
     struct pl_buf bytes = { 0 };
     struct pl_item key;
-    bool is_valid = index.len > 2 && pl_json_read_item(pl_json_member_find(duplicate, "key", &a->arena),
-                                                       PL_JSON_PLAIN, &a->arena, &bytes, &key, NULL) == 0;
+    bool is_valid =
+        index != NULL && pl_json_read_item(value, PL_JSON_PLAIN, &a->arena, &bytes, &key, NULL) == 0;
 
-    if (is_valid) {
-        pl_buf_clear(&a->request);
+    pl_buf_clear(&a->request);
+    if (is_valid && index->global) {
+        pl_buf_append_format(&a->request, "GET %.*s/%.*s %.*s", NAME(table->name), NAME(index->name),
+                             NAME(value));
+    } else if (is_valid) {
         pl_buf_append_format(&a->request, "QUERY %.*s/%.*s WHERE #a = :a AND #b = :b CONSISTENT LIMIT 1",
-                             NAME(a->import->table->name), (int)index.len - 2, index.data + 1);
+                             NAME(table->name), NAME(index->name));
         write_placeholders(&a->request, key, true);
         write_placeholders(&a->request, key, false);
     }
