@@ -6,6 +6,7 @@
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/catalog/schema_triggers.h"
+#include "engine/records/claim.h"
 #include "model/enforcement.h"
 
 #include <cjson/cJSON.h>
@@ -439,16 +440,24 @@ static int discard_companions(struct pl_catalog *catalog, const struct pl_table 
     return rc;
 }
 
+/* An index that is no longer unique keeps its id and its entries. It gets a new id if it becomes unique again. */
+static int discard_claims(struct pl_catalog *catalog, const struct pl_index *old,
+                          const struct pl_table *table, struct pl_buf *change)
+{
+    for (uint32_t i = 0; old->has_claims && i < table->index_count; i++)
+        if (table->indexes[i].id == old->id && !table->indexes[i].has_claims)
+            return pl_catalog_add_garbage(catalog, pl_claim_shared_id(old->id), PL_KIND_CLAIM, change);
+    return 0;
+}
+
 static int discard_replaced(struct pl_catalog *catalog, const struct pl_table *current,
                             const struct pl_table *table, int64_t now_ms, struct pl_buf *change)
 {
     for (uint32_t i = 0; i < current->index_count; i++) {
         const struct pl_index *old = &current->indexes[i];
-        int rc;
+        int rc = is_kept(old, table) ? discard_claims(catalog, old, table, change)
+                                     : pl_catalog_discard_index(catalog, old, change);
 
-        if (is_kept(old, table))
-            continue;
-        rc = pl_catalog_discard_index(catalog, old, change);
         if (rc != 0)
             return rc;
     }

@@ -102,10 +102,16 @@ static enum pl_key_kind next_kind(enum pl_key_kind kind)
     return kind == PL_KIND_VERSION ? PL_KIND_CHANGED : kind == PL_KIND_CHANGED ? PL_KIND_REGION : 0;
 }
 
+/* The index itself stays, and only has lost its claims. */
+static bool is_only_of_claims(const struct pl_walk *walk)
+{
+    return walk->space.id == pl_claim_shared_id(walk->space.id);
+}
+
 static void next_partition(struct pl_walk *walk)
 {
     pl_walk_next_partition(walk);
-    if (pl_walk_is_over(walk) && next_kind(walk->space.kind) != 0) {
+    if (pl_walk_is_over(walk) && !is_only_of_claims(walk) && next_kind(walk->space.kind) != 0) {
         walk->space.kind = next_kind(walk->space.kind);
         walk->partition = 0;
     }
@@ -123,7 +129,7 @@ static void clear_count(const struct pl_walk *walk, const struct pl_writer *writ
         pl_change_count(change, partition, id, -count.items, -count.size_bytes);
 }
 
-/* Takes `change`. `rc` is the result of making it. */
+/* Takes `change`. `rc` is the result of making it. 1: the partition is finished. */
 static int end_step(struct pl_walk *walk, struct pl_writer *writer, int rc, struct pl_buf *change,
                     bool has_more)
 {
@@ -134,9 +140,7 @@ static int end_step(struct pl_walk *walk, struct pl_writer *writer, int rc, stru
     if (rc == 0 && change->len > 0)
         rc = writer->append(writer, (uint16_t)walk->partition, pl_buf_view(change), PL_JOURNAL_SHRINK);
     pl_buf_deinit(change);
-    if (rc == 0 && !has_more)
-        next_partition(walk);
-    return rc;
+    return rc != 0 ? rc : !has_more;
 }
 
 static int sweep(struct pl_walk *walk, struct pl_writer *writer)
@@ -206,12 +210,17 @@ static int remove_garbage(uint32_t id, struct pl_writer *writer)
 
 int pl_cleanup_step(struct pl_walk *walk, struct pl_writer *writer)
 {
+    uint32_t garbage_id = walk->space.id;
     int rc;
 
     while (!pl_walk_is_over(walk) && !pl_writer_owns(writer, walk->partition))
         next_partition(walk);
+    walk->space.id &= ~pl_claim_shared_id(0); /* claims have the id of their index */
     rc = pl_walk_is_over(walk) ? 0 : sweep_or_discard(walk, writer);
-    if (rc != 0) {
+    walk->space.id = garbage_id;
+    if (rc == 1)
+        next_partition(walk);
+    if (rc < 0) {
         pl_walk_restart_partition(walk); /* the position may have passed records that were not deleted */
         return rc;
     }

@@ -29,11 +29,14 @@ static void count(struct pl_buf *change, uint16_t target, const struct pl_outbox
 static int change_claim(struct pl_writer *writer, const struct pl_table *table,
                         const struct pl_outbox_entry *entry, struct pl_buf *change)
 {
+    const struct pl_index *index = index_of(table, entry);
     struct pl_arena arena = { 0 };
     struct pl_claim_change owner;
-    int rc =
-        pl_claim_change_of(table, index_of(table, entry), &entry->place, entry->has_item, &arena, &owner);
+    int rc;
 
+    if (!index->has_claims)
+        return 0; /* it is no longer unique */
+    rc = pl_claim_change_of(table, index, &entry->place, entry->has_item, &arena, &owner);
     if (rc == 0)
         rc = pl_claim_apply(writer->view, &owner, &arena, change, NULL);
     pl_arena_deinit(&arena);

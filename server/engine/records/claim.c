@@ -86,7 +86,7 @@ const struct pl_index *pl_claim_change_index(const struct pl_claim_change *chang
 {
     for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
         if (table->indexes[i].id == pl_get_be32(change->key.data + ID_AT))
-            return &table->indexes[i];
+            return table->indexes[i].has_claims ? &table->indexes[i] : NULL;
     return NULL;
 }
 

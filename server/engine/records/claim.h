@@ -26,7 +26,10 @@ struct pl_claim_record {
 void pl_claim_key(struct pl_key *out, const struct pl_index *index, uint32_t partition_count,
                   struct pl_bytes pk, struct pl_bytes sk);
 
-/** The id of the counter (counters.h) whose items are the values of an index that have several owners. */
+/**
+ * The id of the counter (counters.h) whose items are the values of an index that have several owners.
+ * It is also the id of the garbage (engine/catalog/catalog.h) that consists only of the claims of that index.
+ */
 static inline uint32_t pl_claim_shared_id(uint32_t index_id)
 {
     return index_id | UINT32_C(1) << 31;
@@ -70,7 +73,7 @@ static inline uint16_t pl_claim_change_partition(const struct pl_claim_change *c
     return pl_get_be16(change->key.data);
 }
 
-/** The index of `table` that has this claim. NULL: it was dropped, or `table` is NULL. */
+/** The index of `table` that has this claim. NULL: it was dropped or is no longer unique, or `table` is NULL. */
 const struct pl_index *pl_claim_change_index(const struct pl_claim_change *change,
                                              const struct pl_table *table);
 
