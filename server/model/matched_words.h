@@ -18,6 +18,7 @@
     "the database's time is " /* ends the message of PL_EDEADLINE, with that time */
 #define PL_WORDS_CALL_WAITS          "the procedure waits" /* see model/call_wait.h */
 #define PL_WORDS_UNFINISHED_SLICE    "the items are still being migrated: try again"
+#define PL_WORDS_BEING_FILLED        " is being filled: retry " /* after the name of a unique global index */
 #define PL_WORDS_BACKFILLING         "Cannot read from backfilling "
 #define PL_WORDS_BACKFILLING_VECTORS "Cannot search backfilling vector index: "
 

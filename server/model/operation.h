@@ -330,8 +330,9 @@ struct pl_plan {
     bool shares_lock;      /* an UPDATE in a ring: see engine/execute/shared_lock.h */
 
     /* Function transactions: see engine/execute/commit.h. */
-    bool is_final;   /* a write whose item came from a dry run, so before_write has run already */
-    bool has_waited; /* a read that the shard has held back for locks */
+    bool is_final;    /* a write whose item came from a dry run, so before_write has run already */
+    bool has_waited;  /* a read that the shard has held back for locks */
+    bool awaits_fill; /* a lookup or CALL that the shard only holds back (engine/shard/fill_waits.h) */
     union {
         struct pl_commit *commit;     /* CALL, COMMIT, DRY_RUN, UPDATE_PROGRESS */
         struct pl_read_set *read_set; /* GET, QUERY: receives what is read. NULL outside a transaction */
@@ -438,6 +439,7 @@ typedef void (*pl_done_fn)(struct pl_operation *op);
 /** Operations that must begin in their order, such as those of one connection. It lists those that are cold. Zeroes: none. */
 struct pl_operation_sequence {
     struct pl_operation *first, *last;
+    bool is_shared; /* by the clients of another node */
 };
 
 /**
@@ -480,6 +482,7 @@ struct pl_operation {
 
     /* While it travels. */
     uint32_t holds; /* besides its batch, how many things its reply waits for (engine/shard/pipeline.h) */
+    uint32_t fill_wait_ms; /* the low bits of the time when it first waited for a fill. 0: it has not */
     struct pl_operation *next;
     struct pl_cold_state *cold;
     void *origin; /* the way back: set and read by the code that carries it to its shard */

@@ -8,6 +8,7 @@ add_library(pl_daemon_forward STATIC
   remote_operation.c
   remote_tail.c
   request_keys.c
+  ring_lookup.c
   ring_search.c
   ring_walk.c
   scatter.c

@@ -433,6 +433,8 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
         rc = pl_stamped_write_request(&leg->forward, &leg->op->arena);
     if (leg->refusals > 0)
         leg->forward.is_eventual = false; /* a follower may have refused only because it lags */
+    if (leg->refusals == 0 && leg->pause_ms > 0)
+        leg->forward.alone.resume_ms = uv_now(&leg->loop->uv) + leg->pause_ms;
     if (leg->refusals > 1)
         leg->forward.alone.resume_ms =
             uv_now(&leg->loop->uv) +

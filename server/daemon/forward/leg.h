@@ -11,7 +11,7 @@ enum pl_leg_mark { PL_LEG_UNWANTED, PL_LEG_WANTED, PL_LEG_NAMED };
 
 /**
  * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a
- * partition is moving or their tables differ from this node's. Only scatter.c, ring_search.c and ring_walk.c use this.
+ * partition is moving or their tables differ from this node's. Only scatter.c and the files ring_*.c use this.
  */
 struct pl_leg {
     /* The owner sets these. The rest begins as zeroes, and pl_leg_deinit() frees it. */
@@ -19,6 +19,7 @@ struct pl_leg {
     struct pl_operation *op;      /* which no router has seen */
     const struct pl_link *client; /* as in struct pl_forward */
     bool needs_plan;              /* the reply also sets `plan.table` and `plan.index` */
+    uint32_t pause_ms;            /* before its first try */
     uint32_t first;               /* SCAN, SEARCH, DESCRIBE: no earlier partition is read */
     uint32_t end;   /* SEARCH: neither this partition nor a later one is read; 0: no such limit */
     uint8_t *marks; /* a text search's, instead of `end`: an enum pl_leg_mark for each partition */

@@ -3,9 +3,9 @@
 
 #include "daemon/forward/filter_check.h"
 #include "daemon/forward/leg.h"
+#include "daemon/forward/ring_lookup.h"
 #include "daemon/forward/ring_search.h"
 #include "daemon/forward/ring_walk.h"
-#include "engine/execute/lookup.h"
 #include "model/filter_check.h"
 #include "node/router/describe.h"
 #include "node/router/gather.h"
@@ -15,7 +15,7 @@ struct scatter {
     struct pl_loop *loop;
     struct pl_operation *op;
     uint32_t leg_count, pending;
-    struct walk *walk; /* NULL unless it goes from run to run, or is a lookup */
+    struct walk *walk; /* NULL unless it goes from run to run */
     struct pl_leg legs[];
 };
 
@@ -23,7 +23,6 @@ struct walk {
     struct pl_asked_walk asked; /* as it was at first */
     struct pl_reply sum;        /* of the runs so far */
     uint64_t index_halves;
-    uint64_t began_ms; /* of a lookup */
     /* DESCRIBE */
     struct pl_table *table;          /* a reference, from the first run on */
     struct pl_bytes migration_error; /* of the first run that has one */
@@ -187,27 +186,6 @@ static void scan_done(struct pl_leg *leg)
     go_on(scatter, leg->next);
 }
 
-static void lookup_done(struct pl_leg *leg)
-{
-    enum { LOOKUP_MS_MAX = 3000 };
-    struct scatter *scatter = leg->owner;
-    struct pl_operation *op = scatter->op;
-    bool goes_on = false;
-
-    if (op->reply.rc == 0 && op->reply.has_item && op->asked.walk.claims == PL_CLAIMS_FIND_OWNER) {
-        op->reply.rc = pl_lookup_follow(op);
-        goes_on = op->reply.rc == 0;
-    } else if (op->reply.rc == PL_ECONFLICT) {
-        goes_on = uv_now(&scatter->loop->uv) - scatter->walk->began_ms < LOOKUP_MS_MAX;
-        op->asked.walk.claims = PL_CLAIMS_FIND_OWNER;
-        op->reply.rc = goes_on ? 0 : pl_lookup_give_up(op);
-    }
-    if (goes_on)
-        go_on(scatter, 0);
-    else
-        finish(scatter);
-}
-
 static int begin_sizes(struct walk *walk, struct pl_operation *op, struct pl_table *table)
 {
     pl_table_unref(walk->table);
@@ -309,8 +287,6 @@ static bool send_whole(struct scatter *scatter)
         pl_filter_check_accept_questions(op, true);
     leg->op = op;
     leg->done = op->name == PL_OP_SCAN ? scan_done : op->name == PL_OP_DESCRIBE ? describe_done : single_done;
-    if (op->asked.walk.claims == PL_CLAIMS_LOOKUP)
-        leg->done = lookup_done;
     if (leg->done == single_done)
         return pl_leg_send(leg);
     scatter->walk = pl_arena_zalloc(&op->arena, 1, sizeof *scatter->walk);
@@ -319,9 +295,6 @@ static bool send_whole(struct scatter *scatter)
         return false;
     }
     scatter->walk->asked = op->asked.walk;
-    scatter->walk->began_ms = uv_now(&scatter->loop->uv);
-    if (leg->done == lookup_done)
-        op->asked.walk.claims = PL_CLAIMS_FIND_OWNER;
     return pl_leg_send(leg);
 }
 
@@ -334,6 +307,8 @@ bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct 
 
     if (op->name == PL_OP_GET && pl_leg_get_directly(loop, op))
         return true;
+    if (op->asked.walk.claims == PL_CLAIMS_LOOKUP)
+        return pl_ring_lookup_run(loop, op, client, needs_plan);
     if (op->name == PL_OP_SEARCH)
         return pl_ring_search_run(loop, op, client, needs_plan);
     if (pl_ring_walk_takes(op))

@@ -10,7 +10,7 @@
  *
  *     GET                       directly from the replica here, if that may answer it without waiting. Otherwise:
  *     an item, QUERY, RECORDS   to one group
- *     a lookup                  to the group of the value, and then to that of its owner (engine/execute/lookup.h)
+ *     a lookup                  see ring_lookup.h
  *     a transaction             to one group, which coordinates it if its items span several (engine/two_phase/)
  *     CALL                      to the group of its token. Without one to any group, and first to one that is led here
  *     a batch                   all children at once. Those of a group without a leader come back unprocessed

@@ -418,14 +418,21 @@ static void finish(struct pl_connection *c, struct pl_request *request)
     release(c, request);
 }
 
-static void wait_for_reply(struct pl_connection *c, struct pl_request *request)
+/* A lookup may wait for a fill, here or at the leader, and later requests would overtake it then. */
+static bool may_await_fill(const struct pl_request *request, bool is_forwarded)
+{
+    return pl_operation_is_lookup(&request->op) && (is_forwarded || request->op.plan.awaits_fill);
+}
+
+static void wait_for_reply(struct pl_connection *c, struct pl_request *request, bool is_forwarded)
 {
     if (!request->in_order) {
         add_tagged(c, request);
         return;
     }
     queue_in_order(c, request);
-    c->pipeline = pipeline_of(request->line.verb, request->op.name);
+    c->pipeline = may_await_fill(request, is_forwarded) ? PL_PIPELINE_NONE
+                                                        : pipeline_of(request->line.verb, request->op.name);
 }
 
 static bool may_leave(struct pl_request *request)
@@ -475,13 +482,13 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     pl_budget_note_request(&loop_of(c)->budget, line->text.len);
     pl_client_hold(&c->client);
     if (!pl_request_run(request)) {
-        wait_for_reply(c, request);
+        wait_for_reply(c, request, false);
         c->running += request->in_order && !request->is_scattered;
         c->scattered += request->is_scattered;
         if (request->is_scattered || is_in_cache(c) || is_set_aside_in_cluster(request))
             add_weight(c, request);
     } else if (pl_request_is_refused(request)) {
-        wait_for_reply(c, request);
+        wait_for_reply(c, request, true);
         forward_in_turn(c, request);
     } else {
         if (request->is_scattered && request->in_order)

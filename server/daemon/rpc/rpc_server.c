@@ -204,6 +204,8 @@ struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c, en
 {
     if (pl_operation_kind(name) == PL_OPERATION_READ)
         return name == PL_OP_GET && !c->loop->is_spread ? &c->gets : NULL;
+    if (!c->writes.is_shared) /* a shard reads it */
+        c->writes.is_shared = true;
     return !c->loop->is_spread || c->writes.first != NULL ? &c->writes : NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "engine/execute/claim_fill.h"
 
 #include "engine/execute/computed_index.h"
+#include "model/matched_words.h"
 
 enum { ADDS_VALUE = 1 };
 
@@ -62,8 +63,11 @@ int pl_claim_fill_admit(const struct pl_index_work *work, const struct pl_index 
                                                   : compare_plain(&quiet, index, before, after);
     if (rc != ADDS_VALUE)
         return rc;
-    return pl_reason_set(
-        why, PL_EOVERLOAD,
-        "the unique index %.*s is being filled, and cannot check a new value yet: retry the write",
-        (int)index->name.len, index->name.data);
+    return pl_reason_set(why, PL_EOVERLOAD, "the unique index %.*s" PL_WORDS_BEING_FILLED "the write",
+                         (int)index->name.len, index->name.data);
+}
+
+bool pl_claim_fill_has_refused(const struct pl_reply *reply)
+{
+    return reply->rc == PL_EOVERLOAD && strstr(pl_reply_sentence(reply), PL_WORDS_BEING_FILLED) != NULL;
 }

@@ -4,6 +4,7 @@
 #include "engine/execute/computed_index.h"
 #include "engine/execute/prepare_internal.h"
 #include "engine/records/claim.h"
+#include "model/matched_words.h"
 
 /* ---- preparing ---------------------------------------------------------------------------------------- */
 
@@ -28,7 +29,7 @@ static int find_index(struct pl_operation *op)
     rc = pl_lookup_check_index(op);
     if (rc != 0 || op->plan.index->state == PL_INDEX_ACTIVE)
         return rc;
-    return pl_operation_refuse(op, PL_EOVERLOAD, "the unique index %.*s is being filled: retry the read",
+    return pl_operation_refuse(op, PL_EOVERLOAD, "the unique index %.*s" PL_WORDS_BEING_FILLED "the read",
                                NAME(name));
 }
 

@@ -12,7 +12,7 @@
  *     READ_OWNER   reads that item together with its entries. PL_ECONFLICT: it has lost the value since
  *
  * So the result was true at one of the two reads. After PL_ECONFLICT the lookup begins again. The steps are run by
- * node/router/reads.c within one group, by daemon/forward/scatter.c across groups, and by node/procedure/lookup.c in a transaction.
+ * node/router/reads.c within one group, by daemon/forward/ring_lookup.c across groups, and by node/procedure/lookup.c in a transaction.
  */
 
 /** For pl_prepare_keys(): find the index, and the place that the present step reads. PL_EOVERLOAD: the index is being filled. */

@@ -34,6 +34,7 @@ add_library(pl_engine_shard STATIC
   confirmation.c
   dispatch.c
   features.c
+  fill_waits.c
   heads.c
   health.c
   leadership.c

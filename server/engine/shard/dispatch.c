@@ -250,6 +250,8 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
     if (rc != 0 && rc != PL_ECONDITION)
         op->reply.has_item = false; /* the item that it was to return was not written */
     op->reply.rc = rc;
+    if (rc == PL_EOVERLOAD && pl_shard_await_fill(shard, op))
+        return;
     /* An unfinished slice shows nothing, and the last one waits for them all. */
     if (op->name == PL_OP_DRY_RUN || (rc == PL_EOVERLOAD && pl_migrate_is_unfinished(&op->reply))) {
         pl_shard_finish(shard, op);
@@ -286,6 +288,8 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc;
 
+    if ((op->plan.awaits_fill || shard->fill_waits.count > 0) && pl_shard_hold_for_fill(shard, op))
+        return;
     if (pl_is_direct_call(op)) {
         pl_shard_run_direct(shard, op);
         return;

@@ -13,6 +13,7 @@
 #include "engine/shard/archive/stamps.h"
 #include "engine/shard/calls/direct_queue.h"
 #include "engine/shard/confirmation.h"
+#include "engine/shard/fill_waits.h"
 #include "engine/shard/heads.h"
 #include "engine/shard/memory.h"
 #include "engine/shard/recovery/history_gaps.h"
@@ -69,6 +70,7 @@ struct pl_shard {
     /* The parts. */
     struct pl_gap_watch gap_watch;
     struct pl_direct_queue direct;
+    struct pl_fill_waits fill_waits;
     struct pl_confirmations confirmations;
     struct pl_stamper stamper;
     uint64_t archive_watched_ns; /* archive_log.h */

@@ -245,5 +245,6 @@ void pl_shard_stop_background_work(struct pl_shard *shard)
     pl_shard_end_schema_waits(shard, true);
     pl_shard_stop_cross_group(shard);
     pl_shard_stop_parking(shard);
+    shard->fill_waits.is_stopped = true;
     pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */
 }

@@ -230,6 +230,8 @@ bool pl_shard_turn(struct pl_shard *shard)
     }
     if (shard->parked != NULL)
         pl_shard_step_parked(shard);
+    if (shard->fill_waits.count > 0)
+        pl_shard_step_fill_waits(shard);
     release_direct_calls(shard);
     take_up_queued(shard);
     if (queue->joins_puts)
@@ -286,5 +288,6 @@ bool pl_shard_has_waiting(const struct pl_shard *shard)
     return pl_shard_queue_length(shard) > 0 || pl_shard_pipeline_has_waiting(shard) ||
            pl_shard_has_hooks(shard) || pl_shard_has_next_stage(shard) ||
            shard->gap_watch.questions != NULL || pl_shard_is_confirming(shard) ||
+           shard->fill_waits.count > 0 ||
            (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
 }

@@ -2,6 +2,7 @@
 /* Prepares an operation, and decides where it runs: here (reads.c, measure.c), on a worker, or at the shard. */
 #include "node/router/router.h"
 
+#include "engine/execute/claim_fill.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/region_read.h"
@@ -386,6 +387,38 @@ static bool resume(struct pl_router *router, struct pl_operation *op)
     return check_after_wait(router, op) != 0 || start(router, op);
 }
 
+/* Only a whole lookup waits here. In a ring its steps fail, and their sender repeats them. Returns as pl_router_run(). */
+static bool fail_or_await_fill(struct pl_router *router, struct pl_operation *op)
+{
+    if (op->asked.walk.claims != PL_CLAIMS_LOOKUP || !pl_claim_fill_has_refused(&op->reply))
+        return true;
+    op->plan.awaits_fill = true;
+    submit(router, op);
+    return false;
+}
+
+static int look_up_after_fill(struct pl_router *router, struct pl_operation *op)
+{
+    int rc;
+
+    if (router->replica.state == NULL)
+        return PL_ENOTLEADER;
+    pl_table_unref(op->plan.table);
+    op->plan.table = NULL;
+    op->plan.index = NULL;
+    op->reply.why = NULL;
+    rc = pl_prepare_table(op, pl_router_tables(router));
+    if (rc == 0)
+        rc = pl_prepare_keys(op, router->options.partition_count);
+    if (rc == 0)
+        rc = pl_router_read(router, op);
+    if (rc != 0 || !op->reply.has_item)
+        return rc;
+    op->reply.item.bytes = pl_arena_copy(&op->arena, op->reply.item.bytes);
+    op->reply.has_item = op->reply.item.bytes.data != NULL;
+    return op->reply.has_item ? 0 : PL_ENOMEM;
+}
+
 static bool run(struct pl_router *router, struct pl_operation *op)
 {
     if (op->cold != NULL)
@@ -393,7 +426,7 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     if (router->replica.state == NULL)
         return complete(op, pl_router_refuse_without_lead(router, op));
     if (prepare(router, op) != 0)
-        return true;
+        return fail_or_await_fill(router, op);
     if (pl_router_confirms(router) && pl_router_must_confirm(router, op))
         return confirm_and_start(router, op);
     if (router->options.callbacks.load != NULL && pl_cold_queue_is_due(&router->cold_queue, op) &&
@@ -510,6 +543,8 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
         pl_remote_reads_clear(op->plan.commit->remote);
     if (op->name == PL_OP_SEARCH)
         end_search(router, op);
+    else if (op->plan.awaits_fill && op->reply.rc == 0)
+        op->reply.rc = look_up_after_fill(router, op);
     else if (!op->plan.has_waited)
         pl_hot_keys_note_parts(router->hot_keys, op);
     if (op->reply.rc == PL_ENOTLEADER)

@@ -3,6 +3,7 @@
 
 #include "base/timed_wait.h"
 #include "base/trusted_clock.h"
+#include "engine/execute/claim_fill.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
 #include "node/procedure/live_read.h"
@@ -617,12 +618,24 @@ static int interrupt_if_refused(struct pl_operation *op, int rc)
     return pl_operation_refuse(op, PL_EINPROGRESS, PL_WORDS_CALL_WAITS);
 }
 
+/* Without threads, a fill ends before the next call unless it is stuck. */
+static bool must_await_fill(const struct pl_procedures *procedures, const struct pl_operation *op)
+{
+    return pl_claim_fill_has_refused(&op->reply) && procedures->pool.options.threads;
+}
+
 /* The caller submits new calls together with its other writes. It may not do so again soon after a reply. */
 bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *op)
 {
-    bool is_new = op->reply.rc == 0;
+    bool is_new = op->reply.rc == 0, has_awaited_fill = op->plan.awaits_fill;
     int rc = op->reply.rc;
 
+    op->plan.awaits_fill = !has_awaited_fill && must_await_fill(procedures, op);
+    if (op->plan.awaits_fill) {
+        op->next = NULL;
+        pl_driver_submit(procedures->pool.options.attachments->replica->driver, op, op);
+        return false;
+    }
     if (is_new) {
         atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
@@ -630,6 +643,10 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
             rc = PL_EMOVED;
         if (rc == 0 && pl_call_wait_ms(op) > 0)
             rc = allow_wait(procedures, op);
+    } else if (rc == PL_ECONFLICT && has_awaited_fill) {
+        pl_remote_reads_clear(op->plan.commit->remote);
+        pl_commit_discard(op);
+        rc = 0;
     } else if (rc == PL_ECONFLICT || has_failed_during_reload(procedures, op)) {
         uint32_t before = pl_procedure_call_of(op)->conflicts;
 

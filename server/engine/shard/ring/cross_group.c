@@ -603,7 +603,7 @@ static void answer(void *state, struct pl_operation *op, int rc)
     struct pl_shard *shard = state;
 
     op->reply.rc = rc;
-    if (finish_expiry(shard->cross_group, op))
+    if (finish_expiry(shard->cross_group, op) || (rc == PL_EOVERLOAD && pl_shard_await_fill(shard, op)))
         return;
     if (pl_is_single_write(op)) {
         op->reply.has_item = op->reply.has_item && (rc == 0 || rc == PL_ECONDITION);
