@@ -6,6 +6,7 @@
 #include "engine/execute/expiry.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
+#include "engine/records/claim.h"
 #include "engine/records/progress.h"
 #include "engine/records/token.h"
 #include "model/json/json.h"
@@ -562,10 +563,44 @@ static void a_malformed_letter_and_a_malformed_place_are_found(void)
     end(&f);
 }
 
+/* Add `owner` to the claim of its value, or take it away, without a write. */
+static void change_claim(struct fixture *f, struct pl_item owner, bool is_added)
+{
+    struct pl_place entry = place_of(f, PL_KIND_GLOBAL_INDEX, owner);
+    struct pl_claim_change change;
+
+    CHECK(pl_claim_change_of(f->table, &f->table->indexes[0], &entry, is_added, &f->arena, &change) == 0);
+    CHECK(pl_claim_apply(&f->view, &change, &f->arena, &f->change, NULL) == 0);
+    apply(f);
+}
+
+static void a_missing_wrong_or_stray_claim_is_found(void)
+{
+    struct fixture f;
+
+    start(&f);
+    f.table->indexes[0].has_claims = true;
+    put(&f, item_of(&f, "1", "a", "b"));
+    CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
+    change_claim(&f, item_of(&f, "1", "a", "b"), false);
+    CHECK_MSG(faults(&f) == 1 && says(&f, "differs from the items that have it"), "%s", f.sentences);
+    change_claim(&f, item_of(&f, "2", "a", "b"), true);
+    CHECK_MSG(faults(&f) == 1 && says(&f, "differs from the items that have it"), "%s", f.sentences);
+    change_claim(&f, item_of(&f, "2", "a", "b"), false);
+    change_claim(&f, item_of(&f, "1", "a", "b"), true);
+    change_claim(&f, item_of(&f, "1", "a", "other"), true);
+    CHECK_MSG(faults(&f) == 1 && says(&f, "is claimed, but no item has it"), "%s", f.sentences);
+    change_claim(&f, item_of(&f, "1", "a", "other"), false);
+    CHECK(pl_counters_add(f.counters, 0, pl_claim_shared_id(2), 1, 0) == 0);
+    CHECK_MSG(faults(&f) == 1 && says(&f, "shared values are not counted correctly"), "%s", f.sentences);
+    end(&f);
+}
+
 int main(void)
 {
     RUN(what_writes_leave_is_well);
     RUN(a_duplicate_and_a_wrong_count_in_a_unique_index_are_found);
+    RUN(a_missing_wrong_or_stray_claim_is_found);
     RUN(a_wrong_place_is_found);
     RUN(a_forgotten_place_is_found);
     RUN(an_orphaned_entry_is_found);
