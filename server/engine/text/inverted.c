@@ -2,6 +2,7 @@
 #include "engine/text/inverted_internal.h"
 
 #include "base/prefetch.h"
+#include "model/text/stem.h"
 
 /* The work of one call of a compaction, and of its parts, in postings. */
 enum { COMPACTION_STEPS = 100000, STEPS_OF_ITEM = 30, STEPS_OF_TERM = 100 };
@@ -184,7 +185,8 @@ static int tally_string(struct pl_inverted *index, struct pl_bytes text, uint32_
     struct pl_words words;
     struct pl_word word;
 
-    for (pl_words_init(&words, text); pl_words_take(&words, &word);) {
+    pl_words_init_with_i(&words, text, pl_language_small_i(index->language));
+    while (pl_words_take(&words, &word)) {
         uint32_t number;
         int rc = pl_vocabulary_add(vocabulary, &index->memory, word.spelling, index->language, &number);
         struct pl_term *term;

@@ -9,6 +9,7 @@
  * A divided query is a row of tokens:  role u8 ▸ length u8 ▸ spelling
  *
  * A phrase has its words as EXACT_WORD, which are scored, and then again as the sequence that an item must have.
+ * The language is unknown when a query is divided, so the spelling of a scored word keeps a capital I.
  */
 enum role { WORD, PREFIX_WORD, EXACT_WORD, PHRASE_FIRST, PHRASE_NEXT };
 
@@ -57,7 +58,7 @@ static void add_words(struct pl_buf *out, struct pl_bytes text, enum role role, 
     struct pl_words words;
     struct pl_word word;
 
-    for (pl_words_init(&words, text); pl_words_take(&words, &word);) {
+    for (pl_words_init_with_i(&words, text, 'I'); pl_words_take(&words, &word);) {
         if (word.kind == PL_WORD_PAIR)
             out->len = before_last_at;
         before_last_at = last_at;
@@ -165,13 +166,29 @@ static int keep_form(struct pl_arena *arena, struct pl_bytes spelling, uint8_t l
     return out->data == NULL ? PL_ENOMEM : 0;
 }
 
+static int lower_capital_i(struct opening *opening, struct pl_bytes *spelling)
+{
+    const char *small = pl_language_small_i(opening->query.fields->language) == 'i' ? "i" : "ı";
+    char lowered[2 * PL_SPELLING_BYTES_MAX], *end = lowered;
+
+    if (memchr(spelling->data, 'I', spelling->len) == NULL)
+        return 0;
+    for (const char *at = spelling->data; at < spelling->data + spelling->len; at++)
+        end = *at == 'I' ? mempcpy(end, small, strlen(small)) : mempcpy(end, at, 1);
+    *spelling = pl_arena_copy(opening->arena, pl_bytes_shortened(pl_bytes(lowered, (size_t)(end - lowered)),
+                                                                 PL_SPELLING_BYTES_MAX));
+    return spelling->data == NULL ? PL_ENOMEM : 0;
+}
+
 static int open_word(struct opening *opening, struct token token)
 {
     struct pl_text_query *query = &opening->query;
     struct pl_query_word *word = opening->words;
     bool is_exact = token.role == EXACT_WORD;
-    int rc;
+    int rc = lower_capital_i(opening, &token.spelling);
 
+    if (rc != 0)
+        return rc;
     for (; word < opening->words + query->word_count; word++) {
         if (token.role != PREFIX_WORD && (word->stem.len == 0) == is_exact &&
             pl_bytes_equal(word->spelling, token.spelling)) {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/text/score.h"
 
+#include "model/text/stem.h"
+
 #include <math.h>
 #include <stdlib.h>
 
@@ -71,7 +73,8 @@ static int tally_string(const struct pl_text_query *query, struct pl_bytes text,
     struct pl_words words;
     struct pl_word word;
 
-    for (pl_words_init(&words, text); pl_words_take(&words, &word);) {
+    pl_words_init_with_i(&words, text, pl_language_small_i(query->fields->language));
+    while (pl_words_take(&words, &word)) {
         int count = pl_text_query_match(query, &word, tally->matches);
 
         if (count < 0)

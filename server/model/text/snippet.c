@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/text/snippet.h"
 
+#include "model/text/stem.h"
+
 #include <stdlib.h>
 
 #define ELLIPSIS "…"
@@ -63,7 +65,8 @@ static int find_marks(const struct pl_text_query *query, struct pl_word_match *m
     size_t mark_count;
 
     pl_buf_clear(&passage->marks);
-    for (pl_words_init(&words, passage->text); pl_words_take(&words, &word);) {
+    pl_words_init_with_i(&words, passage->text, pl_language_small_i(query->fields->language));
+    while (pl_words_take(&words, &word)) {
         int count = pl_text_query_match(query, &word, matches);
 
         if (count < 0)

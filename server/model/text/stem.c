@@ -27,6 +27,11 @@ uint8_t pl_language_find(struct pl_bytes name)
     return PL_LANGUAGE_NONE;
 }
 
+int32_t pl_language_small_i(uint8_t language)
+{
+    return language != PL_LANGUAGE_NONE && strcmp(LANGUAGES[language], "turkish") == 0 ? U'ı' : 'i';
+}
+
 /* A stemmer holds the word that it works on, so each thread has its own. They are freed when it ends. */
 static _Thread_local struct sb_stemmer *stemmers[PL_LANGUAGE_COUNT + 1];
 static pthread_key_t stemmers_key;

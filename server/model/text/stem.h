@@ -12,6 +12,9 @@ const char *pl_language_name(uint8_t language);
 /** PL_LANGUAGE_NONE if there is no such language. */
 uint8_t pl_language_find(struct pl_bytes name);
 
+/** The small letter of I, for pl_words_init_with_i(). */
+int32_t pl_language_small_i(uint8_t language);
+
 /** The stem of a word's spelling, without accents. Without a language it is the plain form. Any thread may call this. PL_ENOMEM. */
 int pl_word_stem(struct pl_bytes spelling, uint8_t language, struct pl_word_form *out);
 

@@ -9,12 +9,19 @@ enum {
     WORD_POINTS_MAX = 2 * PL_WORD_BYTES_MAX, /* letters and their marks */
     CHARACTER_POINTS_MAX = 7,                /* so that a pair fits into PL_WORD_BYTES_MAX */
     COMBINING_DOT_ABOVE = 0x307,
+    ZERO_WIDTH_SPACE = 0x200B,
     END_OF_TEXT = -1,
 };
 
 void pl_words_init(struct pl_words *words, struct pl_bytes text)
 {
+    pl_words_init_with_i(words, text, 'i');
+}
+
+void pl_words_init_with_i(struct pl_words *words, struct pl_bytes text, int32_t capital_i)
+{
     words->text = text;
+    words->capital_i = capital_i;
     words->at = words->neighbor_len = words->character_len = 0;
     words->point_count = words->points_taken = 0;
     words->last_sign = PL_SIGN_NONE;
@@ -44,7 +51,8 @@ static bool take_ascii(struct pl_words *words, struct pl_word *out)
         words->last_sign = PL_SIGN_NONE;
         words->character_len = 0;
     }
-    if (end == start || (end < len && text[end] >= 0x80)) {
+    if (end == start || (end < len && text[end] >= 0x80) ||
+        (words->capital_i != 'i' && memchr(text + start, 'I', end - start) != NULL)) {
         words->at = (uint32_t)start;
         return false;
     }
@@ -93,6 +101,15 @@ void pl_words_skip_toward(struct pl_words *words, struct pl_bytes plain)
 
 /* ---- folded code points ----------------------------------------------------------------------------- */
 
+static bool is_before_mark(const struct pl_words *words)
+{
+    int32_t c;
+
+    return utf8proc_iterate((const uint8_t *)words->text.data + words->at,
+                            (utf8proc_ssize_t)(words->text.len - words->at), &c) > 0 &&
+           pl_unicode_is_mark(c);
+}
+
 static void decompose_next(struct pl_words *words)
 {
     const uint8_t *next = (const uint8_t *)words->text.data + words->at;
@@ -112,7 +129,11 @@ static void decompose_next(struct pl_words *words)
         words->points[words->point_count++] = ' ';
         words->last_sign = sign;
     }
-    if (sign != PL_SIGN_TRADEMARK)
+    if (c == ZERO_WIDTH_SPACE) /* folding would remove it */
+        words->points[words->point_count++] = c;
+    else if (c == 'I' && !is_before_mark(words))
+        words->points[words->point_count++] = words->capital_i;
+    else if (sign != PL_SIGN_TRADEMARK)
         words->point_count += (uint8_t)pl_unicode_decompose(c, words->points + words->point_count);
 }
 
@@ -280,7 +301,9 @@ bool pl_words_take(struct pl_words *words, struct pl_word *out)
             take_spaced(words, out);
             return true;
         }
-        words->character_len = 0;
+        /* Thai and Khmer texts have such spaces between words, but nobody types them into a query. */
+        if (c != ZERO_WIDTH_SPACE)
+            words->character_len = 0;
     }
 }
 

@@ -40,6 +40,7 @@ struct pl_words {
     struct pl_bytes text;
     uint32_t at;        /* the first byte that is not decomposed yet */
     bool has_fast_path; /* only tests clear it */
+    int32_t capital_i;
 
     /* The code points of the character from `points_start` to `at`, after a space if it is a sign. */
     int32_t points[1 + PL_CHARACTER_POINTS_MAX];
@@ -56,6 +57,11 @@ struct pl_words {
 
 /** Bytes that are not UTF-8 separate words. The text must have less than 4 GB, and outlive the walk. */
 void pl_words_init(struct pl_words *words, struct pl_bytes text);
+/**
+ * The same, but an I without marks is spelled as `capital_i` instead of i. That is ı in Turkish, whose stemmer needs the difference.
+ * While the language is unknown it can stay I, and such a spelling has no plain form or stem yet.
+ */
+void pl_words_init_with_i(struct pl_words *words, struct pl_bytes text, int32_t capital_i);
 /** False at the end. A pair comes after its second character. */
 bool pl_words_take(struct pl_words *words, struct pl_word *out);
 

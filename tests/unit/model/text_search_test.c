@@ -287,6 +287,24 @@ static void words_match_by_plain_form_or_stem(void)
     CHECK(finds("english", "runni", "running") && !finds("english", "runni ", "running"));
 }
 
+static void a_capital_i_is_dotless_only_in_turkish(void)
+{
+    CHECK(finds("turkish", "kitap ", "KİTAPLARI") && finds("turkish", "KİTAPLARI ", "kitap"));
+    CHECK(finds("turkish", "ışık ", "IŞIKLARI") && finds("turkish", "YOLLARI ", "yol"));
+    CHECK(finds("turkish", "ev ", "EVLERİ") && finds("turkish", "EVLERI\u0307 ", "ev"));
+    CHECK(finds("turkish", "\"istanbul ili\"", "ISTANBUL ILI") && finds("turkish", "IST", "istanbul"));
+    CHECK(finds("english", "RUNNING ", "runs") && finds("english", "runs ", "RUNNING"));
+    CHECK(query_of("It it ", "english", false).word_count == 1);
+    CHECK(finds("turkish", repeated("", "I", 100), repeated("", "ı", 100)));
+}
+
+static void a_zero_width_space_separates_only_words_that_have_spaces(void)
+{
+    CHECK_TEXT(plain_words("green\u200Btea é\u200B\u200Bé"), "green tea e e");
+    CHECK_TEXT(terms_of("green\u200Btea"), "greentea");
+    CHECK(finds("", "กินข้าว", "กิน\u200Bข้าว") && finds("", "กิน\u200Bข้าว", "กินข้าว"));
+}
+
 /* ---- queries ---------------------------------------------------------------------------------------- */
 
 static const char *described(const char *text)
@@ -420,6 +438,8 @@ int main(void)
     RUN(every_character_can_be_a_query);
     RUN(every_language_has_a_stemmer);
     RUN(words_match_by_plain_form_or_stem);
+    RUN(a_capital_i_is_dotless_only_in_turkish);
+    RUN(a_zero_width_space_separates_only_words_that_have_spaces);
     RUN(only_pairs_of_quotation_marks_are_syntax);
     RUN(a_damaged_query_is_refused);
     RUN(a_phrase_is_adjacent_in_one_string_and_not_stemmed);
