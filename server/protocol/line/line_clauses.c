@@ -189,6 +189,16 @@ static int take_count(struct pl_line_parser *p, const char *what, uint32_t least
     return 0;
 }
 
+/* A search's limit of more than PL_HITS_MAX is refused when it is prepared. An error here must name that range too. */
+static int take_limit(struct pl_line_parser *p)
+{
+    uint32_t *limit = &p->op->asked.walk.limit;
+    int rc = take_count(p, "a page's limit", 1, INT32_MAX, limit);
+
+    return rc != 0 && p->op->name == PL_OP_SEARCH ? take_count(p, "a page's limit", 1, PL_HITS_MAX, limit)
+                                                  : rc;
+}
+
 static int take_segment(struct pl_line_parser *p)
 {
     static const char *const of[] = { "OF", NULL };
@@ -461,7 +471,7 @@ static int take_clause_body(struct pl_line_parser *p, enum pl_clause_name clause
     case PL_TAKES_PROJECTION:
         return take_projection(p);
     case PL_TAKES_LIMIT:
-        return take_count(p, "a page's limit", 1, INT32_MAX, &p->op->asked.walk.limit);
+        return take_limit(p);
     case PL_TAKES_MATCH:
     case PL_TAKES_SNIPPETS:
         return take_text_clause(p, clause);

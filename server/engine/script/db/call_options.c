@@ -210,6 +210,15 @@ static uint32_t take_count(lua_State *L, const char *option, lua_Integer least, 
     return (uint32_t)value;
 }
 
+/* A search's limit of more than PL_HITS_MAX is refused when it is prepared. An error here must name that range too. */
+static uint32_t take_limit(lua_State *L, const struct pl_operation *op)
+{
+    lua_Integer value = lua_type(L, -1) == LUA_TNUMBER ? lua_tointeger(L, -1) : 0;
+
+    return take_count(L, "limit", 1,
+                      op->name == PL_OP_SEARCH && (value < 1 || value > INT32_MAX) ? PL_HITS_MAX : INT32_MAX);
+}
+
 /* One of `words`: returns its place among them. */
 static uint32_t take_choice(lua_State *L, const char *option, const char *const *words)
 {
@@ -422,7 +431,7 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
     case PL_LUA_FILTER:
         return take_filter(L, call);
     case PL_LUA_LIMIT:
-        op->asked.walk.limit = take_count(L, "limit", 1, INT32_MAX);
+        op->asked.walk.limit = take_limit(L, op);
         break;
     case PL_LUA_WHERE:     /* read after the placeholders */
     case PL_LUA_PAGE_SIZE: /* read where the pages are made */
