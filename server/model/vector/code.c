@@ -98,7 +98,9 @@ void pl_score_to_number(double score, struct pl_number *out)
     double shortest = score;
     char text[32];
 
-    for (int digits = FLT_DIG; digits <= FLT_DECIMAL_DIG; digits++) {
+    /* The score of a text is more precise than a float, so no shorter form can be equal to it. */
+    for (int digits = round_like_float(score) == score ? FLT_DIG : FLT_DECIMAL_DIG; digits <= FLT_DECIMAL_DIG;
+         digits++) {
         snprintf(text, sizeof text, "%.*e", digits - 1, score);
         shortest = strtod(text, NULL);
         if (round_like_float(shortest) == score)
