@@ -117,7 +117,7 @@ groups:
           description: Raise --memory-mb, use a faster disk, or add nodes.
 
       - alert: PeriluneTextMemory
-        expr: perilune_text_bytes / perilune_text_budget_bytes > 0.8
+        expr: (perilune_text_bytes - perilune_text_evictable_bytes) / perilune_text_budget_bytes > 0.8
         for: 15m
         labels: { severity: warning }
         annotations:

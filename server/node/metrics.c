@@ -150,6 +150,7 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
         [PL_METRIC_NODE_partitions] = node->partition_count,
         [PL_METRIC_NODE_search_bytes] = (double)pl_search_pool_held_bytes(&node->search_pool),
         [PL_METRIC_NODE_text_bytes] = (double)pl_text_keeper_bytes(&node->text_keeper),
+        [PL_METRIC_NODE_text_evictable_bytes] = (double)pl_text_keeper_evictable_bytes(&node->text_keeper),
         [PL_METRIC_NODE_text_budget_bytes] = (double)node->options.settings.text_memory_bytes,
         [PL_METRIC_NODE_compression_ratio] = compression_ratio(hosts, replica_count),
         [PL_METRIC_NODE_memory_budget_bytes] = (double)node->options.settings.memory_bytes,

@@ -32,6 +32,7 @@ struct pl_host;
     X(unflushed_bytes, GAUGE, SUM, ALWAYS, "Memory of writes that no checkpoint has saved yet.")             \
     X(memory_budget_bytes, GAUGE, NODE, ALWAYS, "Limit of that memory, for all replicas together.")          \
     X(text_bytes, GAUGE, NODE, ALWAYS, "Memory of text indexes.")                                            \
+    X(text_evictable_bytes, GAUGE, NODE, ALWAYS, "Part of it that idle tenants give up when it is needed.")  \
     X(text_budget_bytes, GAUGE, NODE, ALWAYS, "Limit of the memory of text indexes.")                        \
     X(search_bytes, GAUGE, NODE, SERVER, "Client memory that running searches hold.")                        \
     X(cold_requests, COUNTER, SUM, ALWAYS, "Requests that waited for items outside the page cache.")         \

@@ -15,6 +15,7 @@ enum {
     NOTES_URGENT_BYTES = 8 << 10, /* fewer wait for the next tick or search */
     NOTES_SPARE_BYTES = 16 << 20, /* beyond the size of their copy, after which a new load is cheaper */
     NOTES_SHARE = 4,              /* all notes together take at most this part of the limit */
+    BRIEF_ITEMS_MAX = 1 << 20,    /* in a larger copy, one note can make a hash table grow for too long */
     WARNING_PERCENT = 80,
     RELIEF_PERCENT = 70,
     RETRY_MS_MIN = 1000,
@@ -55,6 +56,7 @@ struct kept_copy {
 struct pl_text_copies {
     struct pl_text_source source;
     struct pl_list indexes;     /* the shard's thread changes it under the lock, and reads it without */
+    uint64_t table_bits;        /* see bit_of_table() */
     struct pl_tables *unlisted; /* a reference, if memory was short for one of their indexes */
     bool is_noting, is_urgent;  /* within a batch */
 };
@@ -97,6 +99,21 @@ static void enqueue(struct kept_copy *kept)
         pl_list_append(&kept->keeper->queue, &kept->in_queue);
 }
 
+/* A copy that takes half the limit may soon not fit at all, so it counts for the warning. */
+static uint64_t evictable_part(const struct kept_copy *kept, int64_t bytes)
+{
+    return kept->copy.is_of_tenant && (uint64_t)bytes < kept->keeper->limit_bytes / 2 ? (uint64_t)bytes : 0;
+}
+
+static void count_for_copy(struct kept_copy *kept, int64_t bytes)
+{
+    int64_t before = atomic_fetch_add(&kept->bytes, bytes);
+
+    if (kept->copy.is_of_tenant)
+        atomic_fetch_add(&kept->keeper->evictable_bytes,
+                         evictable_part(kept, before + bytes) - evictable_part(kept, before));
+}
+
 /* NULL: no memory. */
 static struct kept_copy *add_copy(struct pl_text_copies *copies, struct listed_index *listed, uint64_t hash)
 {
@@ -123,6 +140,7 @@ static struct kept_copy *add_copy(struct pl_text_copies *copies, struct listed_i
     pl_list_init(&kept->in_queue);
     enqueue(kept);
     atomic_fetch_add(&kept->keeper->used_bytes, sizeof *kept);
+    count_for_copy(kept, sizeof *kept);
     return kept;
 }
 
@@ -194,7 +212,7 @@ static bool free_one(struct pl_text_keeper *keeper)
     if (kept == NULL)
         return false;
     pl_text_copy_deinit(&kept->copy);
-    atomic_fetch_sub(&keeper->used_bytes, sizeof *kept);
+    charge(kept, -(int64_t)sizeof *kept);
     free(kept);
     return true;
 }
@@ -217,13 +235,14 @@ static bool charge(void *context, int64_t bytes)
             return false;
         }
     }
-    atomic_fetch_add(&kept->bytes, bytes);
+    count_for_copy(kept, bytes);
     return true;
 }
 
 static void watch_memory(struct pl_text_keeper *keeper)
 {
-    uint64_t percent = atomic_load(&keeper->used_bytes) * 100 / keeper->limit_bytes;
+    uint64_t used = atomic_load(&keeper->used_bytes), evictable = atomic_load(&keeper->evictable_bytes);
+    uint64_t percent = used > evictable ? (used - evictable) * 100 / keeper->limit_bytes : 0;
 
     if (percent < RELIEF_PERCENT)
         atomic_store(&keeper->has_warned, false);
@@ -236,6 +255,11 @@ static void watch_memory(struct pl_text_keeper *keeper)
 uint64_t pl_text_keeper_bytes(const struct pl_text_keeper *keeper)
 {
     return atomic_load(&keeper->used_bytes);
+}
+
+uint64_t pl_text_keeper_evictable_bytes(const struct pl_text_keeper *keeper)
+{
+    return atomic_load(&keeper->evictable_bytes);
 }
 
 /* ---- working on a copy, with its write lock --------------------------------------------------------- */
@@ -411,6 +435,12 @@ static struct listed_index *find_index(const struct pl_text_copies *copies, uint
     return NULL;
 }
 
+/* With these bits, most writes to other tables need no walk over the indexes. */
+static uint64_t bit_of_table(uint32_t id)
+{
+    return UINT64_C(1) << id % 64;
+}
+
 static void unlist(struct listed_index *listed)
 {
     PL_LIST_EACH (at, &listed->copies)
@@ -426,6 +456,7 @@ static bool list(struct pl_text_copies *copies, struct pl_table *table, const st
     uint64_t digest = pl_text_index_digest(index);
     struct listed_index *listed;
 
+    copies->table_bits |= bit_of_table(table->id);
     if (find_index(copies, table->id, digest) != NULL)
         return true;
     listed = malloc(sizeof *listed);
@@ -471,6 +502,7 @@ void pl_text_copies_follow(struct pl_text_copies *copies, struct pl_tables *tabl
         unlist(pl_container_of(at, struct listed_index, link));
         has_dropped = true;
     }
+    copies->table_bits = 0;
     for (uint32_t t = 0; t < tables->count; t++)
         for (uint32_t i = 0; i < tables->tables[t]->text_index_count; i++)
             has_all &= list(copies, tables->tables[t], &tables->tables[t]->text_indexes[i]);
@@ -563,7 +595,8 @@ void pl_text_copies_note(struct pl_text_copies *copies, struct pl_bytes change)
 
     while (pl_change_take(&change, &effect) == 1)
         if (effect.kind != PL_EFFECT_COUNT && effect.key.len > PL_KEY_HEAD_BYTES &&
-            effect.key.data[KIND_AT] == PL_KIND_ITEM)
+            effect.key.data[KIND_AT] == PL_KIND_ITEM &&
+            (copies->table_bits & bit_of_table(pl_get_be32(effect.key.data + ID_AT))) != 0)
             note_item(copies, effect.key);
 }
 
@@ -698,7 +731,10 @@ int pl_text_copies_catch_up(struct pl_text_copies *copies, struct pl_text_hold *
         return rc;
     if ((slice->is_brief ? pthread_rwlock_trywrlock(&copy->lock) : pthread_rwlock_wrlock(&copy->lock)) != 0)
         return PL_TEXT_BLOCKED;
-    work_on(kept_of(copy), slice, is_alone);
+    if (slice->is_brief && copy->inverted != NULL && pl_inverted_item_count(copy->inverted) > BRIEF_ITEMS_MAX)
+        rc = PL_TEXT_BLOCKED;
+    else
+        work_on(kept_of(copy), slice, is_alone);
     pthread_rwlock_unlock(&copy->lock);
-    return PL_TEXT_MORE;
+    return rc != 0 ? rc : PL_TEXT_MORE;
 }

@@ -23,7 +23,7 @@ struct pl_text_keeper {
     void *state;
 
     /* Private. */
-    _Atomic uint64_t used_bytes;
+    _Atomic uint64_t used_bytes, evictable_bytes;
     atomic_bool has_warned;
     pthread_mutex_t lock; /* of the rest, and of all lists of copies and their notes */
     pthread_cond_t rested;
@@ -44,6 +44,9 @@ bool pl_text_keeper_work(struct pl_text_keeper *keeper, uint64_t time_ns);
 
 /** The memory of all copies and notes. Any thread. */
 uint64_t pl_text_keeper_bytes(const struct pl_text_keeper *keeper);
+
+/** The part of it that makes room when it is needed: the copies of single partition keys, unless one takes half the limit. */
+uint64_t pl_text_keeper_evictable_bytes(const struct pl_text_keeper *keeper);
 
 /** What the copies of one replica read. It must outlive them. */
 struct pl_text_source {

@@ -124,9 +124,6 @@ describe("a text index #direct", function()
       end
     end
     search_each()
-    for _ in polling() do
-      if bench.server:read_log():find "text indexes are short of memory" then break end
-    end
 
     client:ask 'ALTER Notes {"indexes":{"All":{"text":["Body"]}}}'
     assert.matches("^ERR LimitExceededException .*%-%-text%-memory%-mb", client:ask 'SEARCH Notes/All "w1x7"')
