@@ -10,17 +10,23 @@
 
 #include <stdlib.h>
 
+void pl_search_hit_store_key(const struct pl_operation *op, uint32_t partition_count, struct pl_bytes key,
+                             struct pl_key *out)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, op->plan.table->id, partition_count };
+    size_t pk_len = pl_key_component_length(key, op->plan.table->keys.partition[0].type);
+
+    pl_key_build(out, &space, pl_bytes(key.data, pk_len), pl_bytes(key.data + pk_len, key.len - pk_len));
+}
+
 int pl_search_hit_read(const struct pl_operation *op, struct pl_snapshot *snapshot, uint32_t partition_count,
                        struct pl_hit *hit)
 {
-    struct pl_keyspace space = { PL_KIND_ITEM, op->plan.table->id, partition_count };
-    size_t pk_len = pl_key_component_length(hit->key, op->plan.table->keys.partition[0].type);
     struct pl_bytes record;
     struct pl_key key;
     int rc;
 
-    pl_key_build(&key, &space, pl_bytes(hit->key.data, pk_len),
-                 pl_bytes(hit->key.data + pk_len, hit->key.len - pk_len));
+    pl_search_hit_store_key(op, partition_count, hit->key, &key);
     rc = pl_snapshot_get(snapshot, pl_key_view(&key), &record);
     if (rc != 0)
         return rc;

@@ -9,6 +9,9 @@
 
 /** Makes a hit of the prepared SEARCH `op` from a whole item. */
 
+void pl_search_hit_store_key(const struct pl_operation *op, uint32_t partition_count, struct pl_bytes key,
+                             struct pl_key *out);
+
 /** Set `hit->item` to a view of the item with `hit->key`. PL_ENOTFOUND: it was deleted. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_search_hit_read(const struct pl_operation *op, struct pl_snapshot *snapshot, uint32_t partition_count,
                        struct pl_hit *hit);

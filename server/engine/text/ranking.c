@@ -20,6 +20,12 @@ enum { STEPS_OF_CLASS = 50, STEPS_OF_TERM = 20 };
 
 #define NO_CANDIDATE UINT32_MAX
 
+/* The numbers in one allocation of positions. A block of several MB would come from the kernel, with a page fault for most candidates. */
+enum { SEGMENT_NUMBERS = 1 << 18 };
+
+/* A shorter prefix can match a large part of all terms. */
+enum { NARROW_PREFIX_BYTES = 3 };
+
 struct candidate {
     union {
         int64_t units; /* while walking */
@@ -55,11 +61,13 @@ struct pl_ranking {
     struct pl_buf terms; /* struct pl_term_match */
     struct word_walk *walks;
     uint32_t words_done, next_term;
-    uint64_t *uncounted; /* the live items in which the current word has not been found */
+    uint64_t posting_count; /* of all terms */
+    uint64_t *uncounted;    /* the live items in which the current word has not been found */
 
     bool is_closed; /* no item can become a candidate any more */
     uint64_t *is_candidate;
-    uint32_t *positions; /* in `candidates`, for each number that is one. The others are not initialized */
+    uint32_t **
+        positions; /* segments: the place in `candidates` of each number that is one. The others are not initialized */
     struct pl_buf candidates; /* struct candidate. At the end they are a heap, with the best at the front */
     uint32_t first_found;
     int64_t bonus;
@@ -90,6 +98,30 @@ static const struct pl_postings *postings_of(const struct pl_ranking *ranking, s
     return &pl_vocabulary_term(&contents_of(ranking)->vocabulary, match.term)->postings;
 }
 
+static uint32_t *position_of(const struct pl_ranking *ranking, uint32_t number)
+{
+    return &ranking->positions[number / SEGMENT_NUMBERS][number % SEGMENT_NUMBERS];
+}
+
+static uint32_t segment_count(uint32_t number_count)
+{
+    return (number_count + SEGMENT_NUMBERS - 1) / SEGMENT_NUMBERS;
+}
+
+static int allocate_positions(struct pl_ranking *ranking)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; i < segment_count(ranking->number_count); i++) {
+        uint32_t left = ranking->number_count - i * SEGMENT_NUMBERS;
+
+        ranking->positions[i] = malloc((left < SEGMENT_NUMBERS ? left : SEGMENT_NUMBERS) * sizeof(uint32_t));
+        if (ranking->positions[i] == NULL)
+            rc = PL_ENOMEM;
+    }
+    return rc;
+}
+
 /* The arrays of a fixed size follow the ranking in its allocation. */
 static void *carve(char **next, size_t size)
 {
@@ -106,7 +138,7 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
     uint32_t tenant = pl_name_set_find(&contents->tenants, request->tenant), count = contents->keys.count;
     size_t words = request->query->word_count, bitmap_size = (count + 63) / 64 * sizeof(uint64_t);
     size_t size = sizeof(struct pl_ranking) + words * (sizeof(uint64_t) + sizeof(struct word_walk)) +
-                  3 * bitmap_size + count * sizeof(uint32_t) + contents->classes.count;
+                  3 * bitmap_size + segment_count(count) * sizeof(uint32_t *) + contents->classes.count;
     struct pl_ranking *ranking;
     char *next;
 
@@ -119,7 +151,7 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
         .index = index,
         .request = *request,
         .generation = index->generation,
-        .fixed_bytes = size,
+        .fixed_bytes = size + count * sizeof(uint32_t),
         .number_count = count,
         .bitmap_words = (count + 63) / 64,
         .next_class = tenant == PL_NO_NAME ? PL_NO_NAME : *pl_text_latest_class(contents, tenant),
@@ -133,10 +165,14 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
     ranking->live = carve(&next, bitmap_size);
     ranking->uncounted = carve(&next, bitmap_size);
     ranking->is_candidate = memset(carve(&next, bitmap_size), 0, bitmap_size);
-    ranking->positions = carve(&next, count * sizeof(uint32_t));
+    ranking->positions = carve(&next, segment_count(count) * sizeof(uint32_t *));
     ranking->accepted = memset(next, 0, contents->classes.count);
     if (count > 0)
         memcpy(ranking->live, contents->live, bitmap_size);
+    if (allocate_positions(ranking) != 0) {
+        pl_ranking_free(ranking);
+        return PL_ENOMEM;
+    }
     *out = ranking;
     return 0;
 }
@@ -145,6 +181,8 @@ void pl_ranking_free(struct pl_ranking *ranking)
 {
     if (ranking == NULL)
         return;
+    for (uint32_t i = 0; i < segment_count(ranking->number_count); i++)
+        free(ranking->positions[i]);
     pl_buf_deinit(&ranking->terms);
     pl_buf_deinit(&ranking->candidates);
     free(ranking);
@@ -153,6 +191,15 @@ void pl_ranking_free(struct pl_ranking *ranking)
 size_t pl_ranking_bytes(const struct pl_ranking *ranking)
 {
     return ranking->fixed_bytes + ranking->terms.capacity + ranking->candidates.capacity;
+}
+
+uint64_t pl_ranking_undivided_steps(const struct pl_ranking *ranking)
+{
+    const struct pl_query_word *prefix = ranking->request.query->prefix;
+    bool is_wide =
+        ranking->request.covers != NULL || (prefix != NULL && prefix->plain.len < NARROW_PREFIX_BYTES);
+
+    return ranking->phase == CHOOSING_CLASSES && is_wide ? ranking->number_count : ranking->posting_count;
 }
 
 const struct pl_text_statistics *pl_ranking_statistics(const struct pl_ranking *ranking)
@@ -219,6 +266,7 @@ static void plan_word(struct pl_ranking *ranking, uint32_t word)
         struct pl_term_match term = terms[i];
 
         walk->order += postings_of(ranking, term)->unit_count;
+        ranking->posting_count += postings_of(ranking, term)->unit_count;
         if (i > walk->first_term &&
             postings_of(ranking, terms[i - 1])->unit_count > postings_of(ranking, term)->unit_count) {
             terms[i] = terms[i - 1];
@@ -261,7 +309,7 @@ static void begin_walking(struct pl_ranking *ranking)
 
 static inline void add_halves(struct pl_ranking *ranking, uint32_t number, uint32_t halves)
 {
-    uint32_t position = ranking->positions[number];
+    uint32_t position = *position_of(ranking, number);
     struct candidate *candidate = &candidates_of(ranking)[position];
 
     if (candidate->halves == 0) {
@@ -278,7 +326,7 @@ static inline void add_candidate(struct pl_ranking *ranking, uint32_t number, ui
     if (candidate == NULL)
         return;
     *candidate = (struct candidate){ .number = number, .halves = halves, .next_found = ranking->first_found };
-    ranking->first_found = ranking->positions[number] = candidate_count(ranking);
+    ranking->first_found = *position_of(ranking, number) = candidate_count(ranking);
     ranking->candidates.len += sizeof *candidate;
     pl_bit_set(ranking->is_candidate, number);
     pl_prefetch(&pl_text_entry_at(contents_of(ranking), number)->length, 1);
@@ -356,7 +404,7 @@ static void drop_candidates_without_word(struct pl_ranking *ranking)
 
     for (uint32_t i = 0; i < count; i++) {
         if (candidates[i].word_count == ranking->words_done) {
-            ranking->positions[candidates[i].number] = kept;
+            *position_of(ranking, candidates[i].number) = kept;
             candidates[kept++] = candidates[i];
         } else {
             pl_bit_clear(ranking->is_candidate, candidates[i].number);
@@ -449,7 +497,7 @@ static void end_walking(struct pl_ranking *ranking)
     ranking->phase = DONE;
 }
 
-/* Returns the work that it has done. */
+/* Returns the work that it has done. Planning also counts the work that it finds, so that a run ends before a long walk. */
 static uint64_t advance(struct pl_ranking *ranking)
 {
     const struct word_walk *walk = &ranking->walks[ranking->words_done];
@@ -460,7 +508,7 @@ static uint64_t advance(struct pl_ranking *ranking)
     }
     if (ranking->phase == CHOOSING_CLASSES) {
         begin_walking(ranking);
-        return ranking->terms.len / sizeof(struct pl_term_match) * STEPS_OF_TERM;
+        return ranking->terms.len / sizeof(struct pl_term_match) * STEPS_OF_TERM + ranking->posting_count;
     }
     if (ranking->words_done == ranking->request.query->word_count) {
         end_walking(ranking);

@@ -59,6 +59,9 @@ size_t pl_ranking_bytes(const struct pl_ranking *ranking);
  */
 int pl_ranking_run(struct pl_ranking *ranking, uint64_t steps);
 
+/** About the most steps that the next run may have to do at once, however few it is asked for. */
+uint64_t pl_ranking_undivided_steps(const struct pl_ranking *ranking);
+
 /** The request's statistics, or else those that the run has counted. They are valid until the ranking is freed. */
 const struct pl_text_statistics *pl_ranking_statistics(const struct pl_ranking *ranking);
 

@@ -2,6 +2,7 @@
 #include "engine/text/search.h"
 
 #include "base/timed_wait.h"
+#include "engine/execute/admission.h"
 #include "engine/execute/search_hit.h"
 #include "engine/execute/search_partitions.h"
 #include "engine/text/ranking.h"
@@ -13,16 +14,17 @@
 
 enum {
     RANKING_STEPS = 20000,    /* between two looks at the clock */
-    BRIEF_ITEMS_MAX = 200000, /* one step in a larger copy can take milliseconds */
+    BRIEF_STEPS_MAX = 200000, /* more can take milliseconds */
 };
 
-enum stage { HOLDING, CATCHING_UP, RANKING, READING };
+enum stage { HOLDING, CATCHING_UP, RANKING, CHOOSING, READING };
 
 struct pl_text_search {
     struct pl_text_copies *copies;
     const struct pl_text_source *source;
     struct pl_operation *op;
     struct pl_search_slice slice;
+    struct pl_cold_alert *alert; /* of the thread, in a brief slice */
     uint64_t began_ns;
     uint64_t epochs; /* see pl_search_add_up_epochs(); 0 before the first slice */
     bool only_counts;
@@ -30,7 +32,9 @@ struct pl_text_search {
     enum stage stage;
     struct pl_text_hold hold;
     struct pl_ranking *ranking;
-    struct pl_buf key;        /* of the present candidate */
+    struct pl_ranked candidate;
+    struct pl_buf key; /* the candidate's, which must outlast changes of the copy */
+    uint64_t read_bytes;
     struct pl_best_hits best; /* one more than the page has, which shows that another page follows */
 };
 
@@ -118,10 +122,7 @@ static int begin_ranking(struct pl_text_search *search)
     if (rc != 0)
         return rc;
     search->only_counts = request.only_counts = request.covers != NULL && request.statistics == NULL;
-    if (search->slice.is_brief && pl_inverted_item_count(copy->inverted) > BRIEF_ITEMS_MAX)
-        rc = PL_TEXT_BLOCKED;
-    else
-        rc = pl_ranking_new(copy->inverted, &request, &search->ranking);
+    rc = pl_ranking_new(copy->inverted, &request, &search->ranking);
     pthread_rwlock_unlock(&copy->lock);
     if (rc == 0)
         search->stage = RANKING;
@@ -143,7 +144,8 @@ static int catch_up(struct pl_text_search *search)
 
 static int rank(struct pl_text_search *search)
 {
-    int rc = lock_copy(search);
+    bool is_long = search->slice.is_brief && pl_ranking_undivided_steps(search->ranking) > BRIEF_STEPS_MAX;
+    int rc = is_long ? PL_TEXT_BLOCKED : lock_copy(search);
 
     if (rc != 0)
         return rc;
@@ -151,49 +153,73 @@ static int rank(struct pl_text_search *search)
     pthread_rwlock_unlock(&search->hold.copy->lock);
     if (rc != 0)
         return rc < 0 ? rc : PL_TEXT_MORE;
-    search->stage = READING;
+    search->stage = CHOOSING;
     return search->only_counts ? PL_TEXT_DONE : PL_TEXT_MORE;
 }
 
 /* ---- candidates ------------------------------------------------------------------------------------- */
 
-static int read_candidate(struct pl_text_search *search, struct pl_hit hit, uint64_t fields_hash)
+static struct pl_hit hit_of_candidate(const struct pl_text_search *search)
+{
+    double score = search->candidate.score;
+
+    return (struct pl_hit){ .score = score, .rank = -score, .key = pl_buf_view(&search->key) };
+}
+
+static int choose_candidate(struct pl_text_search *search)
+{
+    struct pl_hit hit;
+    int rc = lock_copy(search);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_ranking_next(search->ranking, &search->candidate);
+    pl_buf_clear(&search->key);
+    if (rc > 0)
+        pl_buf_append_bytes(&search->key, search->candidate.key);
+    pthread_rwlock_unlock(&search->hold.copy->lock);
+    if (rc <= 0 || pl_buf_status(&search->key) != 0)
+        return rc <= 0 ? rc : PL_ENOMEM;
+    hit = hit_of_candidate(search);
+    search->stage = READING;
+    return pl_best_hits_would_take(&search->best, &hit) ? PL_TEXT_MORE : PL_TEXT_DONE;
+}
+
+static bool is_candidate_cold(struct pl_text_search *search)
+{
+    struct pl_key key;
+    bool is_cold;
+
+    if (search->alert == NULL || !pl_cold_alert_is_due(search->alert))
+        return false;
+    pl_search_hit_store_key(search->op, search->source->partition_count, pl_buf_view(&search->key), &key);
+    is_cold =
+        pl_snapshot_is_cold(search->slice.snapshot, &(struct pl_store_range){ .key = pl_key_view(&key) });
+    pl_cold_alert_note(search->alert, 1, is_cold);
+    return is_cold;
+}
+
+static int read_candidate(struct pl_text_search *search)
 {
     struct pl_operation *op = search->op;
     const struct pl_text_query *query = &op->plan.text->query;
-    int rc = pl_search_hit_read(op, search->slice.snapshot, search->source->partition_count, &hit);
+    struct pl_hit hit = hit_of_candidate(search);
+    int rc;
 
+    if (is_candidate_cold(search))
+        return PL_TEXT_BLOCKED;
+    search->stage = CHOOSING;
+    rc = pl_search_hit_read(op, search->slice.snapshot, search->source->partition_count, &hit);
     if (rc != 0)
-        return rc == PL_ENOTFOUND ? 0 : rc;
-    if (pl_text_fields_hash(query->fields, hit.item) == fields_hash)
+        return rc == PL_ENOTFOUND ? PL_TEXT_MORE : rc;
+    search->read_bytes += hit.item.size_bytes;
+    if (pl_text_fields_hash(query->fields, hit.item) == search->candidate.fields_hash)
         rc = pl_text_has_phrases(query, hit.item) ? pl_search_hit_meets_condition(op, hit.item) : 0;
     else
         rc = pl_search_hit_score_text(op, pl_ranking_statistics(search->ranking), &hit);
     if (rc > 0)
         rc = pl_best_hits_offer(&search->best, op, hit);
     pl_snapshot_release_values(search->slice.snapshot);
-    return rc;
-}
-
-static int read_next(struct pl_text_search *search)
-{
-    struct pl_ranked ranked;
-    struct pl_hit hit;
-    int rc = lock_copy(search);
-
-    if (rc != 0)
-        return rc;
-    rc = pl_ranking_next(search->ranking, &ranked);
-    pl_buf_clear(&search->key);
-    if (rc > 0)
-        pl_buf_append_bytes(&search->key, ranked.key);
-    pthread_rwlock_unlock(&search->hold.copy->lock);
-    if (rc <= 0 || pl_buf_status(&search->key) != 0)
-        return rc <= 0 ? rc : PL_ENOMEM;
-    hit = (struct pl_hit){ .score = ranked.score, .rank = -ranked.score, .key = pl_buf_view(&search->key) };
-    if (!pl_best_hits_would_take(&search->best, &hit))
-        return PL_TEXT_DONE;
-    rc = read_candidate(search, hit, ranked.fields_hash);
     return rc != 0 ? rc : PL_TEXT_MORE;
 }
 
@@ -208,8 +234,10 @@ static int step(struct pl_text_search *search)
         return catch_up(search);
     case RANKING:
         return rank(search);
+    case CHOOSING:
+        return choose_candidate(search);
     default:
-        return read_next(search);
+        return read_candidate(search);
     }
 }
 
@@ -217,6 +245,15 @@ static int add_up_epochs(struct pl_text_search *search, uint64_t *out)
 {
     return pl_search_add_up_epochs(search->op, search->slice.snapshot, search->source->group,
                                    search->source->partition_count, out);
+}
+
+/* A search costs as much as an eventually consistent query of the items that it has read. */
+static void charge(const struct pl_text_search *search)
+{
+    struct pl_capacity used = { .table_halves = pl_capacity_read(search->read_bytes, false) };
+
+    if (!search->only_counts)
+        pl_admission_charge(search->op->plan.table, &used, &search->source->keeper->clock);
 }
 
 static int finish(struct pl_text_search *search)
@@ -230,6 +267,7 @@ static int finish(struct pl_text_search *search)
 
     if (rc != 0 || epochs != search->epochs)
         return rc != 0 ? rc : PL_ENOTLEADER;
+    charge(search);
     if (search->ranking != NULL)
         page.statistics = *pl_ranking_statistics(search->ranking);
     op->reply.text_page = pl_text_page_copy(&page, &op->arena);
@@ -256,7 +294,7 @@ static int run_steps(struct pl_text_search *search)
     return rc == PL_TEXT_DONE ? finish(search) : rc;
 }
 
-int pl_text_search_run(struct pl_text_search *search, uint64_t time_ns, bool is_brief)
+int pl_text_search_run(struct pl_text_search *search, uint64_t time_ns, struct pl_cold_alert *alert)
 {
     const struct pl_text_keeper *keeper = search->source->keeper;
     uint64_t now_ns = pl_clock_monotonic_ns(&keeper->clock);
@@ -264,7 +302,8 @@ int pl_text_search_run(struct pl_text_search *search, uint64_t time_ns, bool is_
 
     if (search->epochs == 0)
         search->began_ns = now_ns;
-    search->slice = (struct pl_search_slice){ .until_ns = now_ns + time_ns, .is_brief = is_brief };
+    search->alert = alert;
+    search->slice = (struct pl_search_slice){ .until_ns = now_ns + time_ns, .is_brief = alert != NULL };
     rc = pl_snapshot_open(search->source->state, &search->slice.snapshot);
     if (rc == 0)
         rc = run_steps(search);
@@ -279,8 +318,13 @@ int pl_text_search_run(struct pl_text_search *search, uint64_t time_ns, bool is_
 
 int pl_text_search_new(struct pl_text_copies *copies, struct pl_operation *op, struct pl_text_search **out)
 {
-    struct pl_text_search *search = calloc(1, sizeof *search);
+    struct pl_text_search *search;
+    struct pl_reason why;
+    int rc = pl_admission_read(op->plan.table, NULL, &pl_text_copies_source(copies)->keeper->clock, &why);
 
+    if (rc != 0)
+        return pl_operation_fail(op, rc, &why);
+    search = calloc(1, sizeof *search);
     if (search == NULL)
         return PL_ENOMEM;
     search->copies = copies;

@@ -30,6 +30,7 @@ struct pl_attachment {
     struct pl_watcher watcher;
     struct pl_watcher set_watcher; /* of the replica set */
     struct pl_watch set_watch;
+    struct pl_cold_alert search_alert;
 };
 
 /* ---- attachments ------------------------------------------------------------------------------------ */
@@ -113,7 +114,7 @@ static bool router_search(void *state, struct pl_operation *op)
     struct pl_attachment *attachment = state;
 
     op->origin = attachment;
-    return pl_search_pool_run(attachment->source, attachment->replica, op);
+    return pl_search_pool_run(attachment->source, attachment->replica, &attachment->search_alert, op);
 }
 
 static void router_tell_leader(void *state, struct pl_reason *why)

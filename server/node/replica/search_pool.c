@@ -3,13 +3,11 @@
 
 #include "base/timed_wait.h"
 #include "node/replica/attachment.h"
-#include "storage/store/cold_alert.h"
 
 #include <sched.h>
 
 #define SLICE_NS (2 * PL_MS_NS)
 #define BRIEF_NS (PL_MS_NS / 4)
-#define COLD_NS  (2000 * PL_MS_NS) /* after the process has waited for the disk */
 
 /* In the operation's arena. */
 struct pl_search_job {
@@ -67,20 +65,20 @@ static int search_vectors(struct pl_search_job *job)
     return rc > 0 ? PL_TEXT_MORE : rc;
 }
 
-static int search_texts(struct pl_search_job *job, bool is_brief)
+static int search_texts(struct pl_search_job *job, struct pl_cold_alert *alert)
 {
     int rc = job->text_search == NULL ? pl_text_search_new(job->copies, job->op, &job->text_search) : 0;
 
-    return rc != 0 ? rc : pl_text_search_run(job->text_search, is_brief ? BRIEF_NS : SLICE_NS, is_brief);
+    return rc != 0 ? rc : pl_text_search_run(job->text_search, alert != NULL ? BRIEF_NS : SLICE_NS, alert);
 }
 
-/* PL_TEXT_DONE: the reply is complete, and may be a failure. */
-static enum pl_text_progress run_slice(struct pl_search_job *job, bool is_brief)
+/* PL_TEXT_DONE: the reply is complete, and may be a failure. A slice with an `alert` is brief. */
+static enum pl_text_progress run_slice(struct pl_search_job *job, struct pl_cold_alert *alert)
 {
     int rc = job->op->is_abandoned != NULL && atomic_load(job->op->is_abandoned) ? PL_ECLOSED : 0;
 
     if (rc == 0)
-        rc = job->op->asked.text != NULL ? search_texts(job, is_brief) : search_vectors(job);
+        rc = job->op->asked.text != NULL ? search_texts(job, alert) : search_vectors(job);
     if (rc > 0)
         return rc;
     /* A state transfer has begun, so the search may have read an incomplete store. */
@@ -139,8 +137,8 @@ static void count_out(struct pl_search_pool *pool, const struct pl_search_job *j
     pool->patient_count -= job->was_parked;
 }
 
-/* These two are called with the lock, and release it while they work. */
-static void serve_search(struct pl_search_pool *pool)
+/* These two are called with the lock, and release it while they work. True: the search was only parked. */
+static bool serve_search(struct pl_search_pool *pool)
 {
     enum pl_text_progress progress;
     struct pl_search_job *job;
@@ -152,7 +150,7 @@ static void serve_search(struct pl_search_pool *pool)
     job = pop(&pool->ready);
     pool->busy_count++;
     pthread_mutex_unlock(&pool->lock);
-    progress = run_slice(job, false);
+    progress = run_slice(job, NULL);
     if (progress == PL_TEXT_MORE)
         held_bytes =
             job->search != NULL ? pl_search_bytes(job->search) : pl_text_search_bytes(job->text_search);
@@ -165,19 +163,20 @@ static void serve_search(struct pl_search_pool *pool)
     pool->busy_count--;
     if (progress == PL_TEXT_MORE) {
         push(&pool->ready, job);
-        return;
+        return false;
     }
     pool->running_count--;
     admit_waiting(pool);
     refusal = progress == PL_TEXT_DONE ? 0 : park(pool, job);
     if (progress != PL_TEXT_DONE && refusal == 0)
-        return;
+        return true;
     count_out(pool, job);
     pthread_mutex_unlock(&pool->lock);
     if (refusal != 0)
         refuse(job, refusal);
     pl_attachment_return(job->op, job->op);
     pthread_mutex_lock(&pool->lock);
+    return false;
 }
 
 static void serve_keeper(struct pl_search_pool *pool)
@@ -215,8 +214,9 @@ static void *serve(void *arg)
     while (!pool->stops) {
         if (!has_search(pool) && !has_upkeep(pool))
             pthread_cond_wait(&pool->wake, &pool->lock);
-        if (has_search(pool))
-            serve_search(pool);
+        /* With a slice of the keeper after each search that is parked again, others would queue for all those slices. */
+        while (has_search(pool) && serve_search(pool))
+            continue;
         if (has_upkeep(pool))
             serve_keeper(pool);
     }
@@ -341,22 +341,16 @@ static int hand_over(const struct pl_attachment_source *source, const struct pl_
                                                               : submit(source->search_pool, job);
 }
 
-/* The caller's thread must not wait for the disk, and a search that has to queue must not hold memory yet. */
-static bool may_begin_here(const struct pl_attachment_source *source)
+/* True: it is complete. A search that has to queue must not hold memory yet, so it does not begin. */
+static bool begin_here(const struct pl_search_pool *pool, struct pl_search_job *job,
+                       struct pl_cold_alert *alert)
 {
-    struct pl_search_pool *pool = source->search_pool;
-    uint64_t now_ns = pl_clock_monotonic_ns(&source->clock);
-
     pl_cold_alert_poll();
-    if (atomic_load(&pool->cold_epoch) != atomic_load(&pl_cold_alert_epoch)) {
-        atomic_store(&pool->cold_epoch, atomic_load(&pl_cold_alert_epoch));
-        atomic_store(&pool->cold_until_ns, now_ns + COLD_NS);
-    }
-    return now_ns >= atomic_load(&pool->cold_until_ns) && pool->running_count < PL_SEARCHES_RUNNING_MAX;
+    return pool->running_count < PL_SEARCHES_RUNNING_MAX && run_slice(job, alert) == PL_TEXT_DONE;
 }
 
 bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_replica *replica,
-                        struct pl_operation *op)
+                        struct pl_cold_alert *alert, struct pl_operation *op)
 {
     struct pl_search_job *job = pl_arena_alloc(&op->arena, sizeof *job);
     int rc;
@@ -374,11 +368,11 @@ bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_rep
         .set = source->replicas,
     };
     if (!source->threads) {
-        while (run_slice(job, false) != PL_TEXT_DONE)
+        while (run_slice(job, NULL) != PL_TEXT_DONE)
             continue;
         return true;
     }
-    if (op->asked.text != NULL && may_begin_here(source) && run_slice(job, true) == PL_TEXT_DONE)
+    if (op->asked.text != NULL && begin_here(source->search_pool, job, alert))
         return true;
     rc = hand_over(source, replica, job);
     if (rc != 0)

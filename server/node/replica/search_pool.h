@@ -30,8 +30,6 @@ struct pl_search_pool {
     uint32_t patient_count;    /* of those that have been parked */
     struct pl_text_keeper *keeper;
     bool keeper_has_work, keeper_runs;
-    atomic_uint cold_epoch; /* see storage/store/cold_alert.h */
-    _Atomic uint64_t cold_until_ns;
     pthread_t threads[PL_SEARCH_THREADS_MAX];
     uint32_t thread_count, threads_max;
     bool refuses_waiting, stops;
@@ -56,8 +54,9 @@ struct pl_attachment_source;
 /**
  * Run a prepared SEARCH on `replica`. False: `op` comes back through pl_attachment_return(). True: it is complete, because the
  * source has no threads, or it was short, or it has failed at once. It fails with PL_EOVERLOAD if the queue is full.
+ * `alert` belongs to the caller's thread.
  */
 bool pl_search_pool_run(const struct pl_attachment_source *source, struct pl_replica *replica,
-                        struct pl_operation *op);
+                        struct pl_cold_alert *alert, struct pl_operation *op);
 
 #endif

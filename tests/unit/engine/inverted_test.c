@@ -372,6 +372,40 @@ static void a_ranking_keeps_its_items_until_a_compaction(void)
     pl_ranking_free(ranking);
 }
 
+static void a_large_ranking_pauses_before_a_long_walk(void)
+{
+    enum { COUNT = 300000, RARE_EVERY = 1000 }; /* more than one segment of positions */
+    struct pl_text_query query;
+    struct pl_ranking_request request = { .query = &query, .tenant = pl_bytes("", 1) };
+    struct pl_ranking *ranking;
+    struct pl_ranked ranked;
+    char key[16];
+
+    begin("");
+    set_texts(&rows[0], "tea", "");
+    set_texts(&rows[1], "green tea", "");
+    for (int i = 0; i < COUNT; i++) {
+        struct pl_inverted_item item = { .item = rows[i % RARE_EVERY == 0].item,
+                                         .tenant = request.tenant,
+                                         .filters = pl_str("") };
+
+        item.key = pl_bytes(key, (size_t)snprintf(key, sizeof key, "%06d", i));
+        CHECK(pl_inverted_put(inverted, &fields, &item) == 0);
+    }
+    query = query_of(pl_str("green tea"), false);
+    CHECK(pl_ranking_new(inverted, &request, &ranking) == 0 && pl_ranking_undivided_steps(ranking) == 0);
+    CHECK(pl_ranking_run(ranking, 1000) == 1 && pl_ranking_undivided_steps(ranking) > COUNT);
+    CHECK(pl_ranking_statistics(ranking)->matches[0] == 0 && pl_ranking_run(ranking, UINT64_MAX) == 0);
+    for (int i = 0; i < COUNT; i += RARE_EVERY) {
+        snprintf(key, sizeof key, "%06d", i);
+        CHECK(pl_ranking_next(ranking, &ranked) == 1 && pl_bytes_equal(ranked.key, pl_str(key)));
+    }
+    pl_ranking_free(ranking);
+    query = query_of(pl_str("t"), false);
+    CHECK(pl_ranking_new(inverted, &request, &ranking) == 0 && pl_ranking_undivided_steps(ranking) == COUNT);
+    pl_ranking_free(ranking);
+}
+
 static void memory_follows_the_live_items(void)
 {
     int64_t empty, full;
@@ -448,6 +482,7 @@ int main(void)
     RUN(rankings_equal_a_scan);
     RUN(postings_keep_any_gap_and_frequency);
     RUN(a_ranking_keeps_its_items_until_a_compaction);
+    RUN(a_large_ranking_pauses_before_a_long_walk);
     RUN(memory_follows_the_live_items);
     RUN(a_refusing_budget_leaves_the_index_sound);
     RUN(a_failed_allocation_leaves_the_index_sound);
