@@ -112,12 +112,6 @@ static int evaluate_after_migration(struct pl_shard *shard, struct pl_operation 
     int needs_mark = pl_migrate_for_write(&writer, op);
     int rc = needs_mark < 0 ? needs_mark : pl_evaluate(e, op, op->plan.table, script);
 
-    /* A two-phase commit cannot store the mark together with the item. */
-    if (rc == PL_ELOCKED && needs_mark == 1)
-        return pl_operation_refuse(
-            op, PL_ESCRIPT,
-            "a migration fails for this item, and the put also changes a unique value: "
-            "first put the item with its present unique values, or delete it");
     if (rc != 0 || needs_mark == 0)
         return rc;
     return pl_migration_mark(&e->view, pl_table_migration_id(op->plan.table), &op->plan.place, &e->scratch,

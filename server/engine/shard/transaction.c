@@ -3,6 +3,7 @@
 
 #include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
+#include "engine/execute/migration_record.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
@@ -139,12 +140,32 @@ static void charge_single(struct pl_shard *shard, struct pl_operation *op)
     pl_admission_charge(op->plan.table, &op->reply.capacity, &shard->options.clock);
 }
 
+/* The prepare has migrated the item, unless that has failed. The put then replaces it, and counts as migrated. */
+static int mark_replaced(struct pl_evaluator *e, const struct pl_operation *put, struct pl_buf *change)
+{
+    uint32_t id = pl_table_migration_id(put->plan.table);
+    int rc = pl_migration_has_passed(&e->view, id, &put->plan.place);
+
+    if (rc == 0)
+        rc = pl_migration_mark(&e->view, id, &put->plan.place, &e->scratch, change);
+    return rc < 0 ? rc : 0;
+}
+
 static int commit_single(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record)
 {
+    uint32_t migration_id = pl_table_migration_id(op->plan.table); /* at its prepare */
+    struct pl_buf *change = &shard->transact.change;
     int rc = check_single(shard, op);
 
-    if (rc == 0 && record.len > 0)
-        rc = pl_shard_append(shard, op->plan.partition, record,
+    pl_buf_clear(change);
+    pl_buf_append_bytes(change, record);
+    if (rc == 0 && op->name == PL_OP_PUT && migration_id != 0 &&
+        migration_id == pl_table_migration_id(op->plan.table))
+        rc = mark_replaced(&shard->evaluator, op, change);
+    if (rc == 0)
+        rc = pl_buf_status(change);
+    if (rc == 0 && change->len > 0)
+        rc = pl_shard_append(shard, op->plan.partition, pl_buf_view(change),
                              pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK, pl_operation_why(op));
     if (rc == 0)
         charge_single(shard, op);

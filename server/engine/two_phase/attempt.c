@@ -345,6 +345,7 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, cons
         .catalog_version = attempt->catalog_version,
         .holds_nothing = !attempt->has_reservation && (attempt->part_count == 1 || attempt->first != 0),
         .only_validates = attempt->parts[part].only_validates,
+        .is_single = pl_is_single_write(op),
     };
     int rc;
 

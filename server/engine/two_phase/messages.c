@@ -6,7 +6,7 @@
 
 /* ---- PREPARE ------------------------------------------------------------------------------------------ */
 
-enum { HOLDS_NOTHING = 1, ONLY_VALIDATES = 2 };
+enum { HOLDS_NOTHING = 1, ONLY_VALIDATES = 2, IS_SINGLE = 4 };
 
 void pl_prepare_message_copy_child(struct pl_operation *to, const struct pl_operation *child)
 {
@@ -45,9 +45,10 @@ static void write_head(const struct pl_prepare_message *prepare, struct pl_buf *
     pl_fields_put(out, prepare->coordinator, 2);
     pl_fields_put(out, prepare->catalog_version, 8);
     pl_fields_put(out, prepare->purpose, 1);
-    pl_fields_put(
-        out, (prepare->holds_nothing ? HOLDS_NOTHING : 0) | (prepare->only_validates ? ONLY_VALIDATES : 0),
-        1);
+    pl_fields_put(out,
+                  (prepare->holds_nothing ? HOLDS_NOTHING : 0) |
+                      (prepare->only_validates ? ONLY_VALIDATES : 0) | (prepare->is_single ? IS_SINGLE : 0),
+                  1);
     pl_fields_put(out, prepare->commit.seed, 8);
 }
 
@@ -166,9 +167,10 @@ int pl_prepare_message_read(struct pl_bytes body, const struct pl_tables *tables
     out->coordinator = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
     out->catalog_version = pl_fields_take_u64(&in);
     out->purpose = (enum pl_prepare_purpose)pl_fields_take(&in, 1, PL_PREPARE_CLAIMS);
-    flags = pl_fields_take(&in, 1, HOLDS_NOTHING | ONLY_VALIDATES);
+    flags = pl_fields_take(&in, 1, HOLDS_NOTHING | ONLY_VALIDATES | IS_SINGLE);
     out->holds_nothing = (flags & HOLDS_NOTHING) != 0;
     out->only_validates = (flags & ONLY_VALIDATES) != 0;
+    out->is_single = (flags & IS_SINGLE) != 0;
     out->commit.seed = pl_fields_take_u64(&in);
     if (in.failed)
         return PL_ESYNTAX;

@@ -39,6 +39,7 @@ struct pl_prepare_message {
     bool holds_nothing;
     bool
         only_validates; /* wait for write locks and evaluate, but take no locks. It needs PL_FEATURE_RING_TRANSACTIONS */
+    bool is_single; /* its only child is a write outside a transaction. It needs PL_FEATURE_RELEASE_7 */
     struct pl_commit commit; /* only the read set and its seed */
     struct pl_operation op;  /* a TRANSACT_GET or TRANSACT_WRITE of the participant's children */
     struct pl_bytes claims;  /* of the second round, whose `op` has no children */

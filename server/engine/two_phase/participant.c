@@ -313,6 +313,20 @@ static int evaluate_claims(struct pl_participant *participant, const struct pl_l
     return rc == 0 && pl_claims_grow(claims) ? turn->space_error : rc;
 }
 
+/* A single put may replace an item for which the migration fails. Its coordinator stores the item's mark with the commit. */
+static int migrate(struct pl_writer *writer, struct pl_prepare_message *prepare)
+{
+    struct pl_operation *op = &prepare->op;
+    int rc;
+
+    if (!prepare->is_single || op->child_count != 1 || pl_table_migration_id(op->children->plan.table) == 0)
+        return pl_migrate_for_transaction(writer, writer->catalog->tables, op, op->children, op->child_count,
+                                          prepare->commit.reads);
+    rc = pl_migrate_for_write(writer, op->children);
+    op->reply.why = op->children->reply.why; /* whose memory lives as long as ours */
+    return rc == 1 ? 0 : rc;
+}
+
 static int evaluate(struct pl_participant *participant, struct pl_leader_turn *turn,
                     struct pl_prepare_message *prepare)
 {
@@ -326,8 +340,7 @@ static int evaluate(struct pl_participant *participant, struct pl_leader_turn *t
     if (prepare->purpose == PL_PREPARE_CLAIMS)
         return evaluate_claims(participant, turn, prepare->claims);
     if ((writer->catalog->features & PL_FEATURE_MIGRATIONS) != 0 && op->name != PL_OP_TRANSACT_GET) {
-        rc = pl_migrate_for_transaction(writer, writer->catalog->tables, op, op->children, op->child_count,
-                                        prepare->commit.reads);
+        rc = migrate(writer, prepare);
         if (rc != 0)
             return rc;
     }

@@ -213,25 +213,17 @@ for _, where in ipairs { "one server", "two groups" } do
       for i = 1, ITEMS do assert.matches("migrated", db:must('CALL find {"mail":"m%d"}', i)) end
     end)
 
-    it("names a remedy that works for each item at which a migration stops", function()
+    it("lets a put with a new value replace each item at which a migration stops", function()
       load(INDEXES.plain)
       for i = 1, 8 do db:must('UPDATE Users {"Id":%d} SET Name = "stuck"', i) end
       local run = 'user.Name == "stuck" and { Id = user.Id, Mail = "other" .. user.Mail } or user'
       write(INDEXES.plain .. MIGRATION:gsub('"named"', '%0 }, { name = "moved"'):format(run))
       db:must "RELOAD"
-      local refused = 0
       for i = 1, 8 do
-        local put = ('PUT Users {"Id":%d,"Mail":"new%d"}'):format(i, i)
-        local reply = db:ask(put)
-        if reply ~= "OK" then
-          refused = refused + 1
-          assert.matches("first put the item with its present unique values, or delete it", reply)
-          db:must(i % 2 == 0 and 'DEL Users {"Id":%d}' or 'PUT Users {"Id":%d,"Mail":"m%d"}', i, i)
-          db:must(put)
-        end
+        db:must('PUT Users {"Id":%d,"Mail":"new%d","Name":"stuck"}', i, i) -- it must not be migrated again
         assert.are.same({ i }, { owner("new" .. i), owner("m" .. i) })
       end
-      assert.are.equal(where == "two groups", refused > 0)
+      for i = 1, 8 do assert.matches('"Id":' .. i, db:must('CALL find {"mail":"new%d"}', i)) end
     end)
   end)
 end
