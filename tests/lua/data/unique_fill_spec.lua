@@ -106,13 +106,11 @@ for _, where in ipairs { "one server", "a follower", "two groups" } do
             '{"put":"Users","item":{"Id":%d,"Mail":"m%d"}}]'
           expected[send(swap:format(id, id + 1, id + 1, id))] = { "^OK" }
         end
-        db:must 'PUT Orders {"Id":106}'
       end
       for client, replies in pairs(expected) do
         for _, reply in ipairs(replies) do assert.matches(reply, (client:reply())) end
       end
       assert.are.equal("active", state())
-      if where ~= "a follower" then db:wait_for('GET Users/ByMail {"Mail":"ordered106"}', '"Id":106') end
     end)
 
     it("refuses them after 3 s, without an effect, and lets other writes go on", function()
@@ -123,6 +121,7 @@ for _, where in ipairs { "one server", "a follower", "two groups" } do
         send 'CALL join {"id":2,"mail":"new"}', send 'CALL find {"mail":"m1"}' }
       db:must 'UPDATE Users {"Id":1} SET Name = "Ada"'
       db:must 'DEL Users {"Id":3}'
+      db:must 'PUT Orders {"Id":9000}'
       for _, client in ipairs(waiting) do
         assert.matches("^ERR RequestLimitExceeded .*ByMail is being filled", (client:reply()))
         assert.is_true(os.time() - began >= 3)
@@ -136,6 +135,7 @@ for _, where in ipairs { "one server", "a follower", "two groups" } do
       local last = send 'PUT Users {"Id":1,"Mail":"new"}'
       load ""
       assert.are.equal("OK", (last:reply()))
+      db:wait_for('GET Users {"Id":9000}', "ordered9000") -- the trigger has waited too
     end)
 
     it("forgets its owners when it is no longer unique", function()
