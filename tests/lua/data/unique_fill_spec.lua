@@ -36,9 +36,10 @@ for _, where in ipairs { "one server", "a follower", "two groups" } do
     end
     local function state() return json.decode(db:must "DESCRIBE Users").index_state.ByMail.state end
     local function await(expected) cluster.wait_until(expected, function() return state() == expected end) end
+    --- Their `work` makes the fill slow. The first four have none, so that a write of them is never too slow.
     local function put_users(count, work)
       assert.is_nil(store.each(db.client, 1, count, function(i)
-        return ('PUT Users {"Id":%d,"Mail":"m%d","Work":%d}'):format(i, i, work)
+        return ('PUT Users {"Id":%d,"Mail":"m%d","Work":%d}'):format(i, i, i > 4 and work or 0)
       end))
     end
     --- Each request gets its own connection, and a list of them is pipelined.
