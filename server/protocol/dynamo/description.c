@@ -313,9 +313,10 @@ static void write_migrations(struct pl_buf *out, const struct pl_table *table, b
 static void write_own_table_fields(struct pl_buf *out, const struct pl_table *table)
 {
     const char *fields[] = {
-        table->attributes.count > 0 ? "attributes" : NULL, table->has_before_write ? "before_write" : NULL,
-        table->condition_count > 0 ? "conditions" : NULL,  table->trigger_count > 0 ? "triggers" : NULL,
-        table->migration_count > 0 ? "migrations" : NULL,  table->region_count > 0 ? "regions" : NULL
+        table->attributes.count > 0 ? "attributes" : NULL,  table->has_before_write ? "before_write" : NULL,
+        table->condition_count > 0 ? "conditions" : NULL,   table->trigger_count > 0 ? "triggers" : NULL,
+        table->migration_count > 0 ? "migrations" : NULL,   table->region_count > 0 ? "regions" : NULL,
+        table->text_index_count > 0 ? "text indexes" : NULL
     };
 
     write_own_fields(out, fields, sizeof fields / sizeof fields[0]);

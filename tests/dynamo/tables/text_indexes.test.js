@@ -20,6 +20,7 @@ describe("a table with a text index", () => {
     const { json } = await db.post("DescribeTable", { TableName: "Notes" });
     assert.doesNotMatch(JSON.stringify(json), /ByText|Indexes/);
     assert.deepEqual(json.Table.AttributeDefinitions, [attribute("p")]);
+    assert.deepEqual(json.Table.PeriluneFields, ["text indexes"]);
   });
 
   it("keeps it through UpdateTable, and indexes what PutItem writes", async () => {
