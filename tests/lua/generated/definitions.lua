@@ -6,7 +6,7 @@ local always = draw.always
 local definitions = {}
 
 --- The lists that definitions.table() can use up.
-definitions.LISTS_OF_TABLES = { "table", "index", "vector index", "throughput", "migration", "trigger" }
+definitions.LISTS_OF_TABLES = { "table", "index", "vector index", "text index", "throughput", "migration", "trigger" }
 
 local function throughput()
   return draw.fields("throughput", { read = always "1000000000", write = always "1000000000" }, {})
@@ -37,6 +37,13 @@ local VECTOR_INDEX = {
   project = { '"keys_only"', '{ "Text" }' },
 }
 
+local TEXT_INDEX = {
+  text = always { '{ "Text" }', "{ Text = 1, Tags = 3 }" },
+  language = '"english"',
+  partition_key = { '"G:S"', '"P:S"' },
+  filters = '{ "V:N" }',
+}
+
 local function indexes(owner)
   local sources = {}
   for _, by in ipairs { "U", owner.id % 3 == 0 and "G" or draw.pick { "V", "G" } } do
@@ -45,6 +52,9 @@ local function indexes(owner)
   end
   if owner.id % 6 == 1 then
     sources[#sources + 1] = "Near = " .. draw.fields("vector index", VECTOR_INDEX, {})
+  end
+  if owner.id % 3 == 2 then
+    sources[#sources + 1] = "ByText = " .. draw.fields("text index", TEXT_INDEX, {})
   end
   return "{\n" .. table.concat(sources, ",\n") .. " }"
 end

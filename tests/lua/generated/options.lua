@@ -58,6 +58,8 @@ return {
   consistent = { "true", "false" },
   unvalidated = "true",
   after = after,
+  match = { '"any"', '"all"' },
+  snippets = '{ "G", "Tags" }',
   segment = always(function(o) return o.segments and draw.pick { "0", "1" } end),
   segments = "2",
   token = "not run.is_transaction and perilune.id() or nil",

@@ -141,6 +141,14 @@ end
 --- A scan or search keeps a procedure on a worker, so only some programs have one.
 local function on_worker(generator) return function(program) return program.scans and generator() end end
 
+--- A cursor belongs to one search, so a second page repeats the options of the first.
+local function search_text()
+  local text = draw.pick { '"g1 g2 f"', '"f1 g"', [['"g2" f3']] }
+  local given = { method = "search", unvalidated = "true", after = "cursor" }
+  local page = ('db:search("Fixed/ByText", %s, %s)'):format(text, (draw.fields("db:search of a text", OPTIONS, given)))
+  return ("do local hits, cursor\nfor _ = 1, 2 do hits, cursor = assert(%s) see(hits) end end"):format(page)
+end
+
 local METHODS = {
   put = write "put",
   update = write "update",
@@ -154,7 +162,10 @@ local METHODS = {
     function(program) return see(query("count", program)) end,
     on_worker(function() return see(scan("count", "nil")) end),
   },
-  search = on_worker(function() return see(request("search", { unvalidated = "true" }, '"Fixed/Near"', "{3, 4}")) end),
+  search = {
+    on_worker(function() return see(request("search", { unvalidated = "true" }, '"Fixed/Near"', "{3, 4}")) end),
+    on_worker(search_text),
+  },
   batch_get = function(program) return ("see_unordered(%s)"):format(batch("batch_get", program, keys_of)) end,
   batch_write = function(program) return see(batch("batch_write", program, writes_of)) end,
   transact = function(program) return transact(program) .. "\n" .. transact(program) end,

@@ -45,6 +45,7 @@ local HEAD = 'local site, programs = require "lib.site", require "lib.programs"\
 local FILES = {
   ["fixed.lua"] = [[return { table = "Fixed", partition_key = "P:S", sort_key = "N:N", indexes = {
     ByG = { partition_key = "G:S", sort_key = "N:N" },
+    ByText = { text = { P = 2, G = 1, Tags = 1 }, filters = { "G:S", "V:N" } },
     Near = { vector = "At", dimensions = 2, distance = "euclidean", filters = { "G:S", "V:N" } } } }]],
   ["notes.lua"] = [[return { table = "Notes", partition_key = "Key:S",
     procedures = { echo = function(_, args) return args end } }]],

@@ -21,6 +21,7 @@ local PROBES = {
   ["db:scan_page"] = { "scan_page", "Any", NOPE },
   ["db:count"] = { "count", "Any", KEY, NOPE },
   ["db:search"] = { "search", "Any/Near", { 1 }, NOPE },
+  ["db:search of a text"] = { "search", "Any/ByText", "tea", NOPE },
   ["db:batch_get"] = { "batch_get", { Any = { KEY } }, NOPE },
   ["db:batch_write"] = { "batch_write", { Any = { put = { KEY } } }, NOPE },
   ["db:transact"] = { "transact", { { put = "Any", item = KEY } }, NOPE },

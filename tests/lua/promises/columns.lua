@@ -71,6 +71,7 @@ local function add_staff(db)
     for batch = 1, 120 do
       local items = {}
       for i = 1, 25 do items[i] = { Org = "crowd" .. batch, Id = "id" .. i, Mail = "mail" .. i } end
+      items[1].Login = "crowd" .. batch
       db.here:must("BATCH WRITE %s", { [name] = { put = items } })
     end
   end
@@ -86,7 +87,7 @@ local function change_other_fields(definition)
       index.project = definitions.versioned_projection(3)
     elseif index.from then
       table.insert(index.from, "Extra")
-    elseif index.vector then
+    elseif index.vector or index.text then
       table.insert(index.filters, "Extra:S")
     else
       index.project = { "Total", "Text", "Extra" }
@@ -339,6 +340,7 @@ add { name = "copy #long", uses = "copy", OF_SOURCE,
   { " attributes", " before_write", " conditions", reported = "TABLE: warning: the target lacks the source's OWNER," },
   { " triggers", reported = "TABLE: warning: the target lacks the source's triggers," },
   { "%.unique", reported = "TABLE: warning: the index OWNER is unique only in the source" },
+  { "ByText", reported = "TABLE: warning: the target lacks the source's text indexes," },
   { "ByWord", "ByShelf", reported = "TABLE: warning: the index OWNER is computed only in the source" },
   { " regions", reported = "TABLE: warning: the target lacks the source's regions" },
   { " stream", " recovery_days", " deletion_protection", " dynamodb", "throughput",

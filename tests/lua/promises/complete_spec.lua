@@ -49,6 +49,7 @@ end
 --- For each kind of object: the paths of its fields.
 local KINDS = {
   { "vector index", "^indexes%.Near%.([%w_]+)$" },
+  { "text index", "^indexes%.ByText%.([%w_]+)$" },
   { "index", "^indexes%.%w+%.([%w_]+)$" },
   { "trigger", "^triggers%.[%w_]+%.([%w_]+)$" },
   { "job", "^jobs%.%w+%.([%w_]+)$" },

@@ -131,6 +131,8 @@ function MAKERS.Orders(form)
       ByCity = { partition_key = "City:S", sort_key = "Rank:N", project = { "Total" } },
       Near = { vector = "At", dimensions = 2, distance = "euclidean", partition_key = "City:S", filters = { "Rank:N" },
         project = { "Total" } },
+      ByText = { text = { Title = 3, Note = 1 }, language = "english", partition_key = "City:S",
+        filters = { "Rank:N" } },
       ByWord = has_module and { partition_key = "Word:S", from = { "Title" }, project = code
         [[function(item)
           for name in pairs(item) do if name == "Secret" then return { Word = "leaked" } end end
@@ -145,8 +147,8 @@ function MAKERS.Orders(form)
     triggers = triggers(form), jobs = jobs(), regions = form == "global" and { "us", "eu" } or nil,
   }, {
     { Org = "shop", Id = "a", City = "Oslo", Rank = 2, Total = 5, At = { 3, 4 }, Title = "TEA", Secret = "s" },
-    { Org = "shop", Id = "b", City = "Oslo", Rank = 1, Total = 6, At = { 30, 40 }, Secret = "s" },
-    { Org = "shop", Id = "c", City = "Rome", Rank = 3, Total = 7, At = { 0, 1 } },
+    { Org = "shop", Id = "b", City = "Oslo", Rank = 1, Total = 6, At = { 30, 40 }, Secret = "s", Note = "tea" },
+    { Org = "shop", Id = "c", City = "Rome", Rank = 3, Total = 7, At = { 0, 1 }, Note = "tea" },
     { Org = "shelf", Id = "d", Shelf = "top" },
   }
 end
@@ -154,12 +156,13 @@ end
 -- A global table can have neither a unique index nor migrations, and a table with a vector index no throughput.
 function MAKERS.Staff()
   local items = {}
-  for i = 1, 8 do items[i] = { Org = "firm" .. i, Id = "ada", Mail = "ada@example.org" } end
+  for i = 1, 8 do items[i] = { Org = "firm" .. i, Id = "ada", Mail = "ada@example.org", Login = "ada" .. i } end
   return { sort_key = "Id:S", deletion_protection = true, edition = 2027,
     procedures = { double = doubling(), careless = code [[function(db)
       db:delete("Seen", { Who = "nobody", What = "nothing" }, { condition = "attribute_exists(Who)" })
     end]] },
-    indexes = { ByMail = { sort_key = "Mail:S", unique = true, project = "keys_only" } } }, items
+    indexes = { ByMail = { sort_key = "Mail:S", unique = true, project = "keys_only" },
+      ByLogin = { partition_key = "Login:S", unique = true, project = "keys_only" } } }, items
 end
 
 function MAKERS.Prices()

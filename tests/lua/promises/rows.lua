@@ -208,7 +208,7 @@ local function in_oslo(db, name) return db.here:rows('QUERY %s/ByCity WHERE City
 
 add("indexes", function(db, name)
   for index in pairs(subject_of(db, name).definition.indexes or { ByCity = true }) do
-    if not (index == "ByWord" or index == "ByShelf") then -- computed indexes have their own rows
+    if not (index == "ByWord" or index == "ByShelf" or index == "ByText") then -- these have their own rows
       soon(function() assert(db.here:must("DESCRIBE %s", name).index_state[index].items > 0, index .. " is empty") end)
     end
   end
@@ -244,6 +244,12 @@ end)
 add("indexes.ByMail.unique", function(db, name)
   for _, item in ipairs(subject_of(db, name).items) do
     db.here:refuses("unique index", "PUT %s %s", name, { Org = item.Org, Id = "twin", Mail = item.Mail })
+  end
+end, { is_guard = true })
+
+add("indexes.ByLogin.unique", function(db, name)
+  for _, item in ipairs(subject_of(db, name).items) do
+    db.here:refuses("unique index", "PUT %s %s", name, { Org = "rival", Id = "twin", Login = item.Login })
   end
 end, { is_guard = true })
 
@@ -284,6 +290,26 @@ add("indexes.Near.project", function(db, name)
   soon_same({ Org = "shop", Id = "a", City = "Oslo", Rank = 2, Total = 5 }, function()
     return search(db, name)[1].item
   end)
+end)
+
+local function with_text(db, name, text, more)
+  return each("Id", each("item", db.here:rows('SEARCH %s/ByText "%s" WHERE City = "Oslo" %s', name, text, more or "")))
+end
+
+add("indexes.ByText.text", function(db, name)
+  soon_same({ "a", "b" }, function() return with_text(db, name, "tea") end)
+end, { instead = { Title = 1, Note = 3 } })
+
+add("indexes.ByText.language", function(db, name)
+  soon_same({ "a", "b" }, function() return with_text(db, name, "teas") end)
+end)
+
+add("indexes.ByText.partition_key", function(db, name)
+  soon(function() db.here:refuses("City", 'SEARCH %s/ByText "tea"', name) end)
+end)
+
+add("indexes.ByText.filters", function(db, name)
+  soon_same({ "b" }, function() return with_text(db, name, "tea", "AND Rank = 1") end)
 end)
 
 -- ---- triggers ----

@@ -5,6 +5,7 @@ local WITH_UNKNOWN_FIELD = {
   table = { nope = 1 },
   index = { indexes = { Any = { nope = 1 } } },
   ["vector index"] = { indexes = { Any = { vector = "V", nope = 1 } } },
+  ["text index"] = { indexes = { Any = { text = { "T" }, nope = 1 } } },
   throughput = { throughput = { nope = 1 } },
   trigger = { stream = "keys_only", triggers = { any = { nope = 1 } } },
   job = { jobs = { any = { nope = 1 } } },
