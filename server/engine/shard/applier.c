@@ -58,12 +58,14 @@ void pl_applier_free(struct pl_applier *applier)
 struct pending {
     struct pl_memtable_entry entries[PL_MEMTABLE_MANY_MAX];
     size_t count;
+    bool has_texts; /* a text index may cover one of the batch's effects so far */
 };
 
 static int apply_pending(struct pl_shard *shard, struct pending *pending)
 {
     int rc = pl_state_set_many(shard->state, pending->entries, pending->count);
 
+    pending->has_texts |= pl_text_copies_may_cover(shard->text_copies, pending->entries, pending->count);
     pending->count = 0;
     return rc;
 }
@@ -101,14 +103,12 @@ static void invalidate_vector_blocks(struct pl_shard *shard, const struct pl_bat
 }
 
 /* A text search must see every write that a get has seen, so the keys are noted first. */
-static void publish_batch(struct pl_shard *shard, const struct pl_batch *batch)
+static void publish_batch(struct pl_shard *shard, const struct pl_batch *batch, bool has_texts)
 {
-    bool has_text_index = pl_text_copies_are_needed(shard->text_copies);
-
-    for (size_t i = 0; i < batch->change_count && has_text_index; i++)
+    for (size_t i = 0; i < batch->change_count && has_texts; i++)
         pl_text_copies_note(shard->text_copies, batch->changes[i].bytes);
     pl_state_publish(shard->state);
-    if (has_text_index)
+    if (has_texts)
         pl_text_copies_end_batch(shard->text_copies);
 }
 
@@ -129,7 +129,7 @@ static int set_changes(struct pl_shard *shard, const struct pl_batch *batch)
         rc = apply_pending(shard, &pending);
     if (rc != 0)
         return rc;
-    publish_batch(shard, batch);
+    publish_batch(shard, batch, pending.has_texts);
     shard->applier->half_applied = false;
     invalidate_vector_blocks(shard, batch);
     return 0;

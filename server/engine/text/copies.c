@@ -548,9 +548,19 @@ const struct pl_text_source *pl_text_copies_source(const struct pl_text_copies *
 
 /* ---- writes ----------------------------------------------------------------------------------------- */
 
-bool pl_text_copies_are_needed(const struct pl_text_copies *copies)
+static bool may_cover(const struct pl_text_copies *copies, struct pl_bytes key)
 {
-    return !pl_list_is_empty(&copies->indexes);
+    return key.len > PL_KEY_HEAD_BYTES && key.data[KIND_AT] == PL_KIND_ITEM &&
+           (copies->table_bits & bit_of_table(pl_get_be32(key.data + ID_AT))) != 0;
+}
+
+bool pl_text_copies_may_cover(const struct pl_text_copies *copies, const struct pl_memtable_entry *entries,
+                              size_t count)
+{
+    for (size_t i = 0; i < count && copies->table_bits != 0; i++)
+        if (may_cover(copies, entries[i].key))
+            return true;
+    return false;
 }
 
 /* A write cannot fail or wait for a copy. So one whose notes do not fit is dropped, and loaded again. */
@@ -594,9 +604,7 @@ void pl_text_copies_note(struct pl_text_copies *copies, struct pl_bytes change)
     struct pl_effect effect;
 
     while (pl_change_take(&change, &effect) == 1)
-        if (effect.kind != PL_EFFECT_COUNT && effect.key.len > PL_KEY_HEAD_BYTES &&
-            effect.key.data[KIND_AT] == PL_KIND_ITEM &&
-            (copies->table_bits & bit_of_table(pl_get_be32(effect.key.data + ID_AT))) != 0)
+        if (effect.kind != PL_EFFECT_COUNT && may_cover(copies, effect.key))
             note_item(copies, effect.key);
 }
 
@@ -630,7 +638,7 @@ static void begin_background_work(struct pl_text_copies *copies)
 
 void pl_text_copies_tick(struct pl_text_copies *copies)
 {
-    if (pl_text_copies_are_needed(copies)) {
+    if (!pl_list_is_empty(&copies->indexes)) {
         begin_background_work(copies);
         watch_memory(copies->source.keeper);
     }

@@ -77,8 +77,9 @@ void pl_text_copies_follow(struct pl_text_copies *copies, struct pl_tables *tabl
 void pl_text_copies_note(struct pl_text_copies *copies, struct pl_bytes change);
 void pl_text_copies_end_batch(struct pl_text_copies *copies);
 
-/** False if the replica has no text index, so that there is nothing to note. */
-bool pl_text_copies_are_needed(const struct pl_text_copies *copies);
+/** False if none of these is an item of a table with a text index, so that there is nothing to note. */
+bool pl_text_copies_may_cover(const struct pl_text_copies *copies, const struct pl_memtable_entry *entries,
+                              size_t count);
 
 /** Begin the loads that are due, and hand notes to the background. */
 void pl_text_copies_tick(struct pl_text_copies *copies);
