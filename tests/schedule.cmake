@@ -96,7 +96,7 @@ pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/c
             WEIGHT 4 SECONDS 120)
 pl_schedule(lua/scripts/large_transaction_spec lua/scripts/trigger_order_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
 pl_schedule(lua/scripts/trigger_once_spec lua/ring/ring_acknowledged_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
-pl_schedule(lua/data/unique_lookup_spec lua/data/unique_fill_spec GROUPS ci slow SECONDS 25 IN_MEMORY)
+pl_schedule(lua/data/unique_lookup_spec lua/data/unique_waits_spec GROUPS ci slow SECONDS 25 IN_MEMORY)
 pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 270)
 pl_schedule(lua/server/platform_spec GROUPS long SECONDS 15)
 pl_schedule(dynamo/cluster/browser_chat dynamo/cluster/browser_site SECONDS 40) # too long for CI, which has no browser
