@@ -4,7 +4,7 @@
 
 #include "engine/script/script.h"
 
-/** `perilune check --scripts`: print what the modules must change, and the notes. PL_ECONFIG if they have a mistake. PL_ENOMEM. */
+/** `perilune check --scripts`: print what the modules must change, and the notes. PL_ECONFIG if they have a mistake, or if there is none to check. PL_ENOMEM. */
 int pl_check_scripts(const struct pl_script *script, struct pl_reason *why);
 
 #endif

@@ -178,6 +178,13 @@ describe("perilune check --scripts", function()
     for line in said:gmatch "note: a.lua:(%d+)" do lines[#lines + 1] = tonumber(line) end
     table.sort(lines)
     assert.are.same({ 0, { 4, 5, 7, 10 } }, { code, lines })
+    assert.does_not.match("No mistakes", said)
+  end)
+
+  it("fails for a folder without modules, such as the one above them", function()
+    local said, code = check(scratch.scripts { ["tables/a.lua"] = "return { procedures = {} }" })
+    assert.are.equal(1, code)
+    has("has no .lua file", said)
   end)
 
   it("fails for modules that cannot be loaded", function()
