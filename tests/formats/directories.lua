@@ -1327,6 +1327,30 @@ return {
     end,
   },
   {
+    name = "dropped_claims", format = 4, scripts = "index_lists", -- which are garbage, while their index stays
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "256")
+      tell(stage, [[
+        CREATE Users {"partition_key":"Id:S","indexes":{"ByMail":{"partition_key":"Mail:S","unique":true}}}
+        PUT Users {"Id":"ada","Mail":"a"}
+        PUT Users {"Id":"bob","Mail":"b"}
+        CHECK
+      ]])
+      server.execute "sleep 2" -- until the idle journal is synced
+      stage:hang_at_sync(0, 2) -- the first is for the change, and the second for a step of the cleanup
+      tell(stage, 'ALTER Users {"indexes":{"ByMail":{"unique":false}}}')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, [[
+        PUT Users {"Id":"eve","Mail":"a"}
+        SCAN Users/ByMail
+        check
+      ]])
+    end,
+  },
+  {
     name = "attached", format = 4, scripts = "attached", -- with a lambda trigger, in the store and in the journal
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")
