@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 enum {
+    PAUSE_COMMITS = 2, /* clients of other nodes need longer than one commit to come back */
     PAUSE_MS_MAX = 4,
     SLOW_COMMIT_MS = 2, /* if none is quicker, the disk or the link sets the pace */
     WINDOW_MS = 2000,
@@ -40,7 +41,7 @@ void pl_commit_pause_note(struct pl_commit_pause *pause, const struct pl_applied
     measure(pause, entry->applied_ns - entry->closed_ns, entry->applied_ns);
     pause->awaited_writes = entry->waiting_count + entry->write_count;
     pause->end_ns = entry->write_count >= PL_FULL_ENTRY_WRITES && waits_for_processor(pause)
-                        ? entry->applied_ns + MIN(pause->usual_ns, PAUSE_MS_MAX * PL_MS_NS)
+                        ? entry->applied_ns + MIN(PAUSE_COMMITS * pause->usual_ns, PAUSE_MS_MAX * PL_MS_NS)
                         : 0;
 }
 

@@ -29,13 +29,13 @@ static uint64_t left_us(size_t write_count)
     return pl_commit_pause_left_ns(&pause_state, write_count, now_ns) / US_NS;
 }
 
-static void a_leader_under_load_pauses_for_the_usual_time_of_a_commit(void)
+static void a_leader_under_load_pauses_for_twice_the_usual_time_of_a_commit(void)
 {
     begin();
     commit(1, 200, 1);
     commit(100, 1000, FULL);
-    CHECK(left_us(3) > 990 && left_us(3) <= 1000);
-    now_ns += 1000 * US_NS;
+    CHECK(left_us(3) > 1980 && left_us(3) <= 2000);
+    now_ns += 2000 * US_NS;
     CHECK(left_us(3) == 0);
 }
 
@@ -92,7 +92,7 @@ static void a_disk_that_becomes_slow_loses_the_pause_within_seconds(void)
 
 int main(void)
 {
-    RUN(a_leader_under_load_pauses_for_the_usual_time_of_a_commit);
+    RUN(a_leader_under_load_pauses_for_twice_the_usual_time_of_a_commit);
     RUN(the_pause_ends_when_the_answered_clients_are_back);
     RUN(no_pause_is_longer_than_4_ms);
     RUN(a_few_clients_never_wait);
