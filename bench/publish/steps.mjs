@@ -28,6 +28,7 @@ export function listSteps(directory, isQuick) {
     { name: "cold", minutes: 15, command: script("cold/cold", ...cold, ...unlessQuick("--pairs", "3", "--scale", "0.5")) },
     { name: "sizes", minutes: 2, command: script("sizes") },
     { name: "embedded", minutes: 1, command: ["bench/run", ...only("embedded")] },
+    { name: "search", minutes: 1, command: script("search") },
     // Only this step needs the packaged build, so a run that resumes after it does not make that again.
     { name: "procedures", minutes: 16, command: isQuick ? ["bench/run", ...procedures] : ["./dev", "bench", "--packaged", ...procedures] },
     { name: "streams", minutes: 1, command: script("streams") },
