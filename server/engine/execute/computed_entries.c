@@ -299,11 +299,16 @@ static struct pl_item add_keys(struct job *job, struct pl_bytes computed)
     return (struct pl_item){ pl_buf_view(&job->entry_bytes), size_bytes };
 }
 
+/* Without its entry, nothing would keep a second item from taking a unique value. An item that is stored keeps its other values. */
 static int skip_overlong(struct job *job)
 {
     const struct pl_index_work *work = job->work;
     struct pl_reason text;
 
+    if (job->index->has_claims && !work->is_fill && work->resolved == NULL)
+        return pl_reason_set(job->why, PL_ESCRIPT,
+                             "indexes.%.*s.project: one entry has a unique value beyond the key limits",
+                             NAME(job->index->name));
     if (work->warn == NULL)
         return 0;
     pl_reason_set(&text, 0, "index %.*s/%.*s: an entry is skipped, because its key is too long",

@@ -245,3 +245,27 @@ describe("a unique global index in an embedded database", function()
     assert.is_nil(db:get("Users/BySeat", { Org = "p", Seat = 0 }))
   end)
 end)
+
+describe("a unique global index with a list of entries", function()
+  after_each(scratch.clean)
+
+  it("refuses a new value that is too long for a key, and keeps the other values of a stored item", function()
+    local USERS = "return { table = 'Users', partition_key = 'Id:N', %s }"
+    local scripts, data = scratch.scripts { ["users.lua"] = USERS:format "" }, scratch.directory()
+    local long = ("z"):rep(3000)
+    do
+      local db <close> = assert(perilune.open { path = data, scripts = scripts })
+      assert(db:put("Users", { Id = 1, Names = { long, "ada" } }))
+    end
+    scratch.write_scripts(scripts, { ["users.lua"] = USERS:format [[indexes = { ByName = {
+      partition_key = "Name:S", unique = true, version = 1, project = function(user)
+        local entries = {}
+        for i, name in ipairs(user.Names) do entries[i] = { Name = name } end
+        return entries
+      end } }]] })
+    local db <close> = assert(perilune.open { path = data, scripts = scripts })
+    local function refusal(name) return tostring(select(2, db:put("Users", { Id = 2, Names = { name } }))) end
+    assert.matches("beyond the key limits", refusal(long))
+    assert.matches("already has an item", refusal "ada")
+  end)
+end)
