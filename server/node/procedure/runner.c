@@ -499,22 +499,28 @@ static int wait_for_earlier_commits(struct pl_runner *runner, struct pl_operatio
 }
 
 /*
- * A slow search of a text has most likely waited for a load, which is no fault of the function. So it does not count against the
- * time limit. The sum is bounded, so that an endless loop of searches still ends.
+ * A slow search of a text has most likely waited for a load, and a slow lookup for the leaders of its two groups. That is no fault of
+ * the function, so it does not count against the time limit. The sum is bounded, so that an endless loop of such reads still ends.
  */
-static int run_text_search(struct pl_runner *runner, struct pl_operation *search)
+static int run_excused(struct pl_runner *runner, struct pl_operation *read,
+                       int (*run)(struct pl_runner *runner, struct pl_operation *read))
 {
     enum { SLOW_MS = 50, EXCUSED_MS = 10000 };
     struct pl_executor *executor = runner->executor;
     uint64_t began_ns = pl_clock_monotonic_ns(&executor->clock), excused_ns = executor->excused_ns;
-    int rc = pl_migrate_and_run(executor, search);
+    int rc = run(runner, read);
     uint64_t took_ns = pl_clock_monotonic_ns(&executor->clock) - began_ns;
 
-    if (took_ns >= SLOW_MS * PL_MS_NS && runner->slow_search_ns < EXCUSED_MS * PL_MS_NS) {
-        runner->slow_search_ns += took_ns;
+    if (took_ns >= SLOW_MS * PL_MS_NS && runner->slow_reads_ns < EXCUSED_MS * PL_MS_NS) {
+        runner->slow_reads_ns += took_ns;
         executor->excused_ns = excused_ns + took_ns;
     }
     return rc;
+}
+
+static int run_in_store(struct pl_runner *runner, struct pl_operation *walk)
+{
+    return pl_migrate_and_run(runner->executor, walk);
 }
 
 static int run_lookup(struct pl_runner *runner, struct pl_operation *get)
@@ -522,7 +528,7 @@ static int run_lookup(struct pl_runner *runner, struct pl_operation *get)
     int rc = wait_for_earlier_commits(runner, get);
 
     if (rc == 0)
-        rc = pl_runner_look_up(runner, get);
+        rc = run_excused(runner, get, pl_runner_look_up);
     return rc != 0 ? rc : check_read_set(runner, get);
 }
 
@@ -541,8 +547,7 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
         runner->options.wait->must_poll = true;
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
-    rc =
-        walk->asked.text != NULL ? run_text_search(runner, walk) : pl_migrate_and_run(runner->executor, walk);
+    rc = walk->asked.text != NULL ? run_excused(runner, walk, run_in_store) : run_in_store(runner, walk);
     if (rc == 0 && write_count > 0)
         rc = exceed_limit(
             runner, walk,
@@ -722,7 +727,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->has_unvalidated = runner->awaits_upgrade = false;
     runner->failure = 0;
     runner->features = 0;
-    runner->slow_search_ns = 0;
+    runner->slow_reads_ns = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     executor->migration_wait_ns = executor->excused_ns = executor->suspended_ns = 0;
     runner->unvalidated.text[0] = '\0';

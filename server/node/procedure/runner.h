@@ -72,7 +72,7 @@ struct pl_runner {
     pl_feature_set features;         /* that its requests have asked for */
     int failure;                     /* makes the run fail, whatever the function does */
     uint32_t paused_ms;              /* of the current request */
-    uint64_t slow_search_ns;         /* of the run: what its time limit has not counted */
+    uint64_t slow_reads_ns;          /* of the run: what its time limit has not counted */
     struct pl_read_ahead ahead;
     struct pl_reason why;           /* of `failure` */
     struct pl_reason unvalidated;   /* the error if a strict run writes; empty: it may write */
