@@ -24,8 +24,8 @@ export interface Options {
    */
   attemptTimeoutMs?: number;
   /**
-   * Replaces the global `fetch`. It should close its connection when
-   * `init.signal` aborts.
+   * Sends the requests, in place of `node:http` in Node.js and the global
+   * `fetch` elsewhere. It should close its connection when `init.signal` aborts.
    */
   fetch?: (url: string, init: FetchInit) => Promise<FetchResponse>;
 }

@@ -1,41 +1,22 @@
 // SPDX-License-Identifier: MIT
 // Random tokens, and AWS Signature Version 4 for a POST without a query.
+import { runtime } from "./runtime.js";
 
-/**
- * Node.js 18 has no global `crypto`.
- * @returns {Promise<Crypto>}
- */
-const webCrypto = async () =>
-  globalThis.crypto ?? (await import("node:crypto")).webcrypto;
-/** @param {string} text */
-const utf8 = (text) => new TextEncoder().encode(text);
-/** @param {ArrayBuffer | Uint8Array} bytes */
+/** @param {Uint8Array} bytes */
 const hex = (bytes) =>
-  Array.from(new Uint8Array(bytes), (byte) =>
-    byte.toString(16).padStart(2, "0"),
-  ).join("");
+  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 /** @param {string} text */
-const sha256 = async (text) =>
-  hex(await (await webCrypto()).subtle.digest("SHA-256", utf8(text)));
+const sha256 = async (text) => hex(await (await runtime()).sha256(text));
 
-export const newToken = async () =>
-  hex((await webCrypto()).getRandomValues(new Uint8Array(16)));
+export const newToken = async () => hex((await runtime()).randomBytes(16));
 
 /**
  * @param {Uint8Array} key
  * @param {string[]} texts each is signed with the signature of the one before it
  */
 async function hmac(key, texts) {
-  const { subtle } = await webCrypto();
   for (const text of texts) {
-    const imported = await subtle.importKey(
-      "raw",
-      key,
-      { name: "HMAC", hash: "SHA-256" },
-      false,
-      ["sign"],
-    );
-    key = new Uint8Array(await subtle.sign("HMAC", imported, utf8(text)));
+    key = await (await runtime()).hmac(key, text);
   }
   return key;
 }
@@ -93,8 +74,8 @@ export class Signer {
     const time = new Date(signedAt).toISOString().replace(/[-:]|\.\d+/g, "");
     const scope = `${time.slice(0, 8)}/us-east-1/dynamodb/aws4_request`;
     if (this.#today?.scope !== scope) {
-      const key = hmac(utf8(`AWS4${this.#secret}`), scope.split("/"));
-      this.#today = { scope, key };
+      const secret = new TextEncoder().encode(`AWS4${this.#secret}`);
+      this.#today = { scope, key: hmac(secret, scope.split("/")) };
     }
     const key = await this.#today.key;
     const dated = { ...headers, "x-amz-date": time };

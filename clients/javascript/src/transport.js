@@ -8,6 +8,7 @@ import {
   responseFailure,
   timeoutFailure,
 } from "./errors.js";
+import { runtime } from "./runtime.js";
 import { checkTimeout, schedule, unlessAborted } from "./timers.js";
 import { parse } from "./values.js";
 
@@ -142,6 +143,7 @@ export class Transport {
    */
   async #post(url, request, limitMs) {
     const { body, signal } = request;
+    const send = this.fetch ?? (await runtime()).fetch;
     const unsigned = headersOf(request);
     const signedAt = this.signer?.now() ?? 0;
     const headers =
@@ -152,7 +154,7 @@ export class Transport {
     const stop = new AbortController();
     const cancelStop = schedule(limitMs, signal, () => stop.abort());
     try {
-      const sent = (this.fetch ?? fetch)(url.href, {
+      const sent = send(url.href, {
         method: "POST",
         headers,
         ...bodyOptionsOf(request),
