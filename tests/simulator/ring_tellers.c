@@ -394,9 +394,9 @@ static bool is_expected(const struct ring *ring, const struct ring_call *call)
 {
     if (call->is_interrupted)
         return call->wait_ms > 0;
-    if (call->rc == PL_ECLOSED && ring->abandoned_ms[1] != 0 &&
+    if ((call->rc == PL_ECLOSED || call->rc == PL_EINPROGRESS) && ring->abandoned_ms[1] != 0 &&
         ring->abandoned_ms[1] + RESERVATION_MS >= call->sent_ms)
-        return true; /* it may have waited for several in a row */
+        return true; /* it, or an earlier send of its token, may have waited for several in a row */
     if (call->rc == PL_EFULL || call->rc == PL_ECLOSED || call->rc == PL_EINPROGRESS)
         return call->sent_ms < ring->calm_ms;
     if (call->rc == PL_ELIMIT) /* until its coordinator has heard of the upgrade */
