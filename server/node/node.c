@@ -267,15 +267,15 @@ void pl_node_close(struct pl_node *node)
         pl_node_hear_gaps(node, &(struct pl_gap_list){ 0 });
     pl_placement_stop(node->placement);
     pl_host_close(node->host);
-    pl_search_pool_deinit(&node->search_pool);
-    pl_text_keeper_deinit(&node->text_keeper);
     if (node->dir != NULL) {
         pl_node_write_clock_file(node);
         pl_node_tick_fence(node);
     }
     if (node->has_opened)
         pl_node_write_last_run(node, true);
-    pl_placement_free(node->placement);
+    pl_placement_free(node->placement); /* closes the other groups' hosts, whose text indexes use the next two */
+    pl_search_pool_deinit(&node->search_pool);
+    pl_text_keeper_deinit(&node->text_keeper);
     pl_script_log_free(node->script_log);
     pl_script_settings_free(node->script_settings);
     pl_datadir_close(node->dir);
