@@ -202,20 +202,25 @@ static bool is_namesake(const struct pl_roster *roster, const struct pl_roster_n
     return member != node && strcmp(member->name, node->name) == 0 && pl_roster_is_member(roster, member);
 }
 
-/* An abandoned replacement goes first. A replacement that was admitted continues even if the old voter returns. */
+/*
+ * An abandoned replacement goes first. A replacement that was admitted continues even if the old voter returns.
+ * A member of a ring that is leaving anyway comes last, or its successor would stay behind and count as missing.
+ */
 uint16_t pl_roster_namesake(const struct pl_roster *roster, const struct pl_roster_node *newcomer)
 {
-    uint16_t voter = 0;
+    uint16_t voter = 0, draining = 0;
 
     for (const struct pl_roster_node *other = roster->each; other < roster->each + roster->count; other++) {
-        if (!is_namesake(roster, newcomer, other))
+        if (!is_namesake(roster, newcomer, other) || (other->connected && !pl_roster_votes(roster, other)))
             continue;
-        if (pl_roster_votes(roster, other))
+        if (pl_roster_has_state(roster, other, PL_RING_DRAINING))
+            draining = other->node;
+        else if (pl_roster_votes(roster, other))
             voter = other->node;
-        else if (!other->connected)
+        else
             return other->node;
     }
-    return voter;
+    return voter != 0 ? voter : draining;
 }
 
 /* Two machines can have the same default name by chance, so the name must be a chosen one, or the address the same too. */

@@ -67,14 +67,26 @@ static bool admit(struct pl_ring *ring, const struct pl_planner_node *newcomer)
     return true;
 }
 
-/* All at once, so that the first replicas are placed with all zones in view. */
+static bool is_name_among_last(const struct pl_ring *ring, uint32_t count, const char *name)
+{
+    for (uint32_t i = ring->node_count - count; i < ring->node_count; i++)
+        if (strcmp(ring->nodes[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/*
+ * All at once, so that the first replicas are placed with all zones in view. Of two with one name, the second waits:
+ * only the next view says whether it replaces the first.
+ */
 bool pl_plan_admit_nodes(struct pl_ring_plan *plan)
 {
     const struct pl_planner_view *view = plan->view;
     uint32_t count = 0;
 
     for (const struct pl_planner_node *node = view->nodes; node < view->nodes + view->node_count; node++)
-        count += is_newcomer(plan->ring, node) && admit(plan->ring, node);
+        count += is_newcomer(plan->ring, node) &&
+                 !is_name_among_last(plan->ring, count, node->identity.name) && admit(plan->ring, node);
     if (count == 1)
         return pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "admitting %s",
                               plan->ring->nodes[plan->ring->node_count - 1].name);

@@ -651,6 +651,20 @@ static void a_newcomer_does_not_wait_for_the_name_of_a_running_member(void)
     CHECK(pl_gate_check_name(&neighbours, roster, NULL, 0, NULL) == 0);
 }
 
+static void a_second_replacement_takes_the_place_of_the_first(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_ring ring = roster->ring;
+    struct pl_roster_node *newcomer;
+
+    ring.nodes[1].state = PL_RING_DRAINING;
+    ring.nodes[ring.node_count++] = (struct pl_ring_node){ .id = 8, .name = "n2" };
+    pl_roster_set_ring(roster, &ring);
+    newcomer = meet(roster, 9, 0);
+    strcpy(newcomer->name, "n2");
+    CHECK(pl_roster_namesake(roster, newcomer) == 8);
+}
+
 static void of_two_newcomers_with_one_number_the_refused_one_gives_way(void)
 {
     struct pl_peer_status links[2] = { { .connected = true } };
@@ -805,6 +819,7 @@ int main(void)
     RUN(a_copy_that_is_younger_than_the_last_status_gets_no_answer);
     RUN(a_follower_that_has_lost_entries_of_a_further_group_is_excluded);
     RUN(a_newcomer_does_not_wait_for_the_name_of_a_running_member);
+    RUN(a_second_replacement_takes_the_place_of_the_first);
     RUN(of_two_newcomers_with_one_number_the_refused_one_gives_way);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);

@@ -153,6 +153,18 @@ static void a_node_that_takes_a_name_replaces_its_owner_at_once(void)
     CHECK(pl_ring_find_node(&ring, 2) == NULL);
 }
 
+static void of_two_newcomers_with_one_name_the_second_waits(void)
+{
+    uint16_t first, second;
+
+    begin("abc");
+    first = add_node('a');
+    second = add_node('a');
+    strcpy(node(second)->identity.name, node(first)->identity.name);
+    run_round();
+    CHECK(pl_ring_find_node(&ring, first) != NULL && pl_ring_find_node(&ring, second) == NULL);
+}
+
 static void a_leader_that_drains_hands_over_only_to_a_fit_node(void)
 {
     begin("abca");
@@ -231,6 +243,7 @@ int main(void)
     RUN(a_node_that_returns_gets_a_replica_with_a_new_id);
     RUN(a_node_without_room_gets_no_replica);
     RUN(a_node_that_takes_a_name_replaces_its_owner_at_once);
+    RUN(of_two_newcomers_with_one_name_the_second_waits);
     RUN(a_leader_that_drains_hands_over_only_to_a_fit_node);
     RUN(a_drain_that_cannot_finish_is_refused_with_the_remedy);
     RUN(a_cluster_of_five_becomes_a_ring_with_three_replicas);
