@@ -1,4 +1,5 @@
-cmake_minimum_required(VERSION 3.25)
+# Developed with GCC 16 and CMake 4.4. A bare Debian 12 must still build the server, with its GCC 12 and CMake 3.25.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(perilune VERSION 0.7.0 LANGUAGES C)
 
 set(PL_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined or thread")
@@ -10,7 +11,8 @@ option(PL_TESTS "Build the unit tests and test tools" OFF)
 option(PL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(PL_BENCH "Build the load generator" OFF)
 
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/base64.h"
 
-static const char alphabet[64] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /* The six bits of each character plus one. 0 marks a character outside the alphabet. */
 static const uint8_t sextets[256] = {

@@ -16,7 +16,7 @@ enum {
     AT_CHECK = 52,
 };
 
-static const char magic[8] = "PLJOURN\n";
+static const char magic[] = { 'P', 'L', 'J', 'O', 'U', 'R', 'N', '\n' };
 
 void pl_journal_record_encode(char *to, const struct pl_journal_record *record)
 {
