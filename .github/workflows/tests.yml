@@ -29,7 +29,7 @@ jobs:
         if: github.event_name != 'schedule'
         env:
           PL_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-        run: sudo env PATH="$PATH" PL_BASE="$PL_BASE" CI=true .ci/run
+        run: sudo env PATH="$PATH" PL_BASE="$PL_BASE" CI=true .ci/bare-debian '.ci/run --here'
       - name: Long tier
         if: github.event_name == 'schedule'
         run: sudo env PATH="$PATH" PL_STRICT=1 CI=true .ci/bare-debian './dev test --long'
