@@ -10,7 +10,7 @@
 
 static struct pl_disk disk;
 static struct pl_reason why;
-static const uint8_t ID[PL_CHECKPOINT_ID_BYTES] = "an id of sixteen";
+static const uint8_t ID[PL_CHECKPOINT_ID_BYTES] = { 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16 };
 
 static struct pl_store *fresh_store(const char *name)
 {
