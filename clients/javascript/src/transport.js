@@ -161,7 +161,7 @@ export class Transport {
         redirect: "manual",
         signal: stop.signal,
       });
-      // In Node.js 18, fetch can lose its signal in a garbage collection.
+      // The caller's own fetch may ignore its signal.
       const response = await unlessAborted(sent, stop.signal);
       const text = await unlessAborted(response.text(), stop.signal);
       const { status } = response;
