@@ -135,7 +135,7 @@ export async function importLater(path) {
   return module;
 }
 
-/** @param {keyof SIGNED_PATHS} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
+/** @param {keyof typeof SIGNED_PATHS} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
 async function postSigned(path, headers, body, signal) {
   const url = new URL(path, document.baseURI);
   // DynamoDB's API wants a signature even at a server without keys, where any will do.

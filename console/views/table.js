@@ -33,7 +33,7 @@ function overview(table) {
     ["Size", bytes(table.size_bytes)],
     ["Created", time(table.created_ms)],
     ["Expiry", table.ttl ? [h("code", {}, table.ttl), ttl_state?.state === "filling" && h("div", {}, progress(table, ttl_state))] : none("off")],
-    ["Stream", table.stream ? STREAMS[/** @type {keyof STREAMS} */ (table.stream)] : none("off")],
+    ["Stream", table.stream ? STREAMS[/** @type {keyof typeof STREAMS} */ (table.stream)] : none("off")],
     ["Recovery", recovery ? h("a", { href: address(["recovery", table.table]) }, plural(table.recovery_days, "day")) : none("off")],
     ["Regions", table.regions ? [table.regions.join(", "), " ", table.global && badge(table.global.state)] : none("only this one")],
     ["Throughput", throughput ? `${count(throughput.read)} read and ${count(throughput.write)} write units` : none("unlimited")],

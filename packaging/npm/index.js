@@ -9,28 +9,28 @@ function newest() {
   return server;
 }
 
-/** @type {import("./index.d.ts").start} */
+/** @type {typeof import("./index.d.ts").start} */
 const start = (options = {}) => startServer(options);
 
-/** @type {import("./index.d.ts").call} */
+/** @type {typeof import("./index.d.ts").call} */
 const call = async (name, args, options) => newest().call(name, args, options);
 
-/** @type {import("./index.d.ts").settle} */
+/** @type {typeof import("./index.d.ts").settle} */
 const settle = async (options = {}) => newest().settle(options); // without the default, Jest would take it for a hook with a callback
 
-/** @type {import("./index.d.ts").advance} */
+/** @type {typeof import("./index.d.ts").advance} */
 const advance = async (seconds) => newest().advance(seconds);
 
-/** @type {import("./index.d.ts").failNext} */
+/** @type {typeof import("./index.d.ts").failNext} */
 const failNext = async (failure) => newest().failNext(failure);
 
-/** @type {import("./index.d.ts").log} */
+/** @type {typeof import("./index.d.ts").log} */
 const log = () => newest().log();
 
-/** @type {import("./index.d.ts").reset} */
+/** @type {typeof import("./index.d.ts").reset} */
 const reset = async () => newest().reset();
 
-/** @type {import("./index.d.ts").stop} */
+/** @type {typeof import("./index.d.ts").stop} */
 const stop = async () => running.at(-1)?.stop();
 
 module.exports = { start, call, settle, advance, failNext, log, reset, stop };

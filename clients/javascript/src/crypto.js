@@ -11,7 +11,7 @@ const sha256 = async (text) => hex(await (await runtime()).sha256(text));
 export const newToken = async () => hex((await runtime()).randomBytes(16));
 
 /**
- * @param {Uint8Array} key
+ * @param {Uint8Array<ArrayBuffer>} key
  * @param {string[]} texts each is signed with the signature of the one before it
  */
 async function hmac(key, texts) {
@@ -29,7 +29,7 @@ export class Signer {
   #secret;
   /** By how much the server's clock is ahead, if that has broken a signature. */
   #skewMs = 0;
-  /** @type {{ scope: string, key: Promise<Uint8Array> } | undefined} */
+  /** @type {{ scope: string, key: Promise<Uint8Array<ArrayBuffer>> } | undefined} */
   #today;
 
   /** @param {import("../index.js").Key} key */

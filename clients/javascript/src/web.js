@@ -16,7 +16,7 @@ export const sha256 = async (text) =>
   new Uint8Array(await crypto.subtle.digest("SHA-256", utf8(text)));
 
 /**
- * @param {Uint8Array} key
+ * @param {Uint8Array<ArrayBuffer>} key
  * @param {string} text
  */
 export async function hmac(key, text) {
