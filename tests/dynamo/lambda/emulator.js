@@ -10,7 +10,7 @@ await once(probe, "listening");
 const lambdaPort = probe.address().port;
 await once(probe.close(), "close");
 
-const project = { config: { servicePath: fileURLToPath(new URL(".", import.meta.url)) }, service: { provider: { runtime: "nodejs20.x", region: "us-east-1" } } };
+const project = { config: { servicePath: fileURLToPath(new URL(".", import.meta.url)) }, service: { provider: { runtime: "nodejs26.x", region: "us-east-1" } } };
 const lambda = new Lambda(project, { host: "127.0.0.1", lambdaPort, noTimeout: true, useInProcess: true, terminateIdleLambdaTime: 600 });
 lambda.create([{ functionKey: "note", functionDefinition: { name: "note", handler: "handler.handler" } }]);
 await lambda.start();

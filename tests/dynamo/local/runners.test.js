@@ -62,7 +62,7 @@ const env = { ...process.env, ENDPOINTS, TMPDIR: folderWith({}), NO_COLOR: "1", 
 for (const [command, serverCount, isLong] of [
   ["jest --runInBand --no-watchman", 3],
   ["vitest run --no-isolate --no-file-parallelism", 2],
-  ["vitest run --minWorkers 1 --maxWorkers 2", 3, true],
+  ["vitest run --maxWorkers 2", 3, true],
 ]) {
   it(command, { skip: Boolean(isLong && process.env.PL_QUICK) }, async () => {
     const [program, ...words] = command.split(" ");
