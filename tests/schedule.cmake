@@ -117,7 +117,6 @@ pl_schedule(lua/ring/ring_tokens_spec GROUPS long SECONDS 60)
 pl_schedule(lua/ring/ring_migration_upgrade_spec lua/ring/trigger_upgrade_spec SECONDS 40)
 pl_schedule(lua/ring/ring_texts_spec lua/ring/text_upgrade_spec SECONDS 40)
 pl_schedule(lua/ring/ring_unique_spec lua/ring/ring_unique_values_spec GROUPS long WEIGHT 4 SECONDS 60)
-pl_schedule(dynamo/current/ GROUPS long)
 pl_schedule(compatibility/ GROUPS long WEIGHT 6 SECONDS 300 DEADLINE 1800)
 pl_schedule(compatibility/server GROUPS ci)
 

@@ -38,18 +38,6 @@ export function makeFolder(keys) {
   return { path, file, olderFlags, flags, remove: () => rmSync(path, { recursive: true }) };
 }
 
-/** A call that the pinned SDK does not know. Its target and body replace those of another one before it is signed. @param {string} name @param {object} input */
-function rawCommand(name, input) {
-  const command = new dynamodb.ListTablesCommand({});
-  command.middlewareStack.add((next) => (args) => {
-    const request = /** @type {any} */ (args.request);
-    request.body = JSON.stringify(input);
-    Object.assign(request.headers, { "x-amz-target": `DynamoDB_20120810.${name}`, "content-length": String(Buffer.byteLength(request.body)) });
-    return next(args);
-  }, { step: "build" });
-  return command;
-}
-
 /**
  * A client of both protocols.
  * @param {{ line: string, endpoint: string }} server
@@ -64,7 +52,6 @@ export async function signIn(server, id, secret = secretOf(id)) {
     ...line,
     /** @param {string} name @param {object} input @returns {Promise<any>} */
     call(name, input = {}) {
-      if (name === "SearchVectors") return ofTables.send(rawCommand(name, input));
       const [sdk, client] = `${name}Command` in dynamodb ? [dynamodb, ofTables] : [streams, ofStreams];
       return /** @type {any} */ (client).send(new /** @type {any} */ (sdk)[`${name}Command`](input));
     },

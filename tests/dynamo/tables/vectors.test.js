@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Vector indexes and SearchVectors. The pinned SDK does not know them, so these requests are raw. current/ uses a newer SDK.
+// Vector indexes and SearchVectors. These requests are raw. clients/vectors.test.js uses the SDK.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { HASH, P, arn, attribute, useServer } from "../lib/suite.js";

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: MIT
-// An AWS SDK that knows vector search. This folder has its own packages, because that SDK does not run on Debian 12's Node.js.
+// Vector indexes and SearchVectors through the AWS SDK.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { HASH, attribute, useServer } from "../lib/suite.js";
 
-describe("a current SDK", () => {
+describe("the AWS SDK", () => {
   const db = useServer();
 
-  it("creates, describes and searches a vector index", { skip: parseInt(process.versions.node) < 20 && "it needs Node.js 20" }, async (t) => {
-    const { DynamoDB } = await import("@aws-sdk/client-dynamodb");
+  it("creates, describes and searches a vector index", async (t) => {
     const client = new DynamoDB({ endpoint: db.endpoint, region: "us-east-1", credentials: { accessKeyId: "any", secretAccessKey: "any" } });
     t.after(() => client.destroy());
-    assert.ok(client.searchVectors, "run npm ci in tests/dynamo/current");
     const TableName = "Docs", index = {
       IndexName: "Near", VectorAttribute: { AttributeName: "v" }, Dimensions: 2, DistanceFunction: "DOT_PRODUCT",
       SearchSchema: [{ AttributeName: "t", SearchSchemaElementType: "HASH" }], Projection: { ProjectionType: "KEYS_ONLY" },
