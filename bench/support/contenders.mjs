@@ -81,9 +81,9 @@ export async function startMemcached() {
   return { pid, port, protocol: "memcached", stop };
 }
 
-/** Returns the path of its program. Version 4 needs Node.js 20. */
+/** Returns the path of its program. */
 export async function installDynalite() {
-  const version = parseInt(process.versions.node) >= 20 ? "4.0.0" : "3.2.2";
+  const version = "4.0.0";
   const prefix = `build/bench/http/npm/${version}`;
   if (!existsSync(prefix)) await run("npm", ["install", "--silent", "--no-audit", "--no-fund", "--prefix", prefix, `dynalite@${version}`]);
   return `${prefix}/node_modules/.bin/dynalite`;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
-// Replaces node:test in a release's SDK tests, and leaves out those whose full names are lines of PL_LEFT_OUT. Node.js 18 has no
-// option for that. With PL_LIST_TO it runs nothing, and writes the names of all tests to that file.
+// Replaces node:test in a release's SDK tests, and leaves out those whose full names are lines of PL_LEFT_OUT.
+// With PL_LIST_TO it runs nothing, and writes the names of all tests to that file.
 import { appendFileSync } from "node:fs";
 import * as runner from "node:test";
 

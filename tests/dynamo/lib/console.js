@@ -32,13 +32,12 @@ export function sign(host, path, body, { id, secret = secretOf(id), region = "us
  * @param {{ endpoint: string }} server @param {string} path @param {string} [body] @param {Options} [options]
  */
 export async function send({ endpoint }, path, body = "", options = {}) {
-  const { host, hostname, port, protocol } = new URL(endpoint);
+  const { host, protocol } = new URL(endpoint);
   const named = options.headers?.host ?? host;
   const all = { host, origin: `${protocol}//${named}`, ...(options.id && sign(named, path, body, options)), ...options.headers };
   const headers = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== null));
-  // Given a URL and options, https.request() of Node.js 18 ignores the path in the options.
   const request = (protocol === "https:" ? https : http).request(
-    { hostname, port, path, headers, method: options.method ?? "POST", ca: options.ca, servername: "localhost", agent: false });
+    endpoint, { path, headers, method: options.method ?? "POST", ca: options.ca, servername: "localhost", agent: false });
   const [response] = await once(request.end(body), "response");
   return { status: response.statusCode, headers: response.headers, body: await text(response) };
 }

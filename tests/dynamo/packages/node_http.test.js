@@ -2,7 +2,6 @@
 // In Node.js, clients/javascript uses the modules of Node.js. They must do what fetch and Web Crypto do elsewhere.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { webcrypto } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { connect as dial } from "node:net";
@@ -11,8 +10,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, UnknownOutcome } from "../../../clients/javascript/src/client.js";
 import * as node from "../../../clients/javascript/src/node.js";
 import * as web from "../../../clients/javascript/src/web.js";
-
-globalThis.crypto ??= webcrypto; // Node.js 18 has no such global
 
 async function serve(t, answer) {
   const server = createServer(answer).listen(0, "127.0.0.1");

@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { request } from "node:http";
 import { before, describe, it } from "node:test";
-import { deflateSync, gunzipSync, gzipSync, inflateSync } from "node:zlib";
-import { crc32 } from "../lib/crc32.js";
+import { crc32, deflateSync, gunzipSync, gzipSync, inflateSync } from "node:zlib";
 import { useServer } from "../lib/suite.js";
 import { S } from "../lib/values.js";
 
