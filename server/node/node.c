@@ -273,7 +273,8 @@ void pl_node_close(struct pl_node *node)
     }
     if (node->has_opened)
         pl_node_write_last_run(node, true);
-    pl_placement_free(node->placement); /* closes the other groups' hosts, whose text indexes use the next two */
+    /* This closes the other groups' hosts, whose text indexes use the pool and the keeper. */
+    pl_placement_free(node->placement);
     pl_search_pool_deinit(&node->search_pool);
     pl_text_keeper_deinit(&node->text_keeper);
     pl_script_log_free(node->script_log);
