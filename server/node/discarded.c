@@ -112,6 +112,13 @@ static void log_dropped(struct pl_host *host, struct pl_table *table, const stru
     log_loss(loss, host->node->options.logger, table, trigger, "was dropped with its table");
 }
 
+static void log_omitted(struct pl_host *host, const struct pl_table *table, const struct pl_trigger *trigger)
+{
+    pl_log(host->node->options.logger, PL_LOG_WARN, "paused a trigger that its module omits",
+           "table %.*s, trigger %.*s: it keeps its records until it is back or dropped", (int)table->name.len,
+           table->name.data, (int)trigger->name.len, trigger->name.data);
+}
+
 void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
                            const struct pl_tables *after)
 {
@@ -126,6 +133,8 @@ void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
 
             if (changed == NULL)
                 log_dropped(host, table, trigger);
+            else if (kept != NULL && kept->is_omitted && !trigger->is_omitted)
+                log_omitted(host, table, trigger);
             else
                 pl_trigger_loss_log(pl_host_count_loss(host, table, trigger, kept),
                                     host->node->options.logger, table, trigger, kept);

@@ -22,8 +22,8 @@ void pl_trigger_loss_log(struct pl_trigger_loss loss, const struct pl_logger *lo
 
 /**
  * Log how many unhandled records and dead letters each trigger loses when the tables change from `before` to
- * `after`: by being removed or renamed, by no longer listening to an event, or because its table is dropped. In a ring,
- * each group counts its own partitions.
+ * `after`: by being dropped, by no longer listening to an event, or because its table is dropped. In a ring,
+ * each group counts its own partitions. Also log each trigger that is paused because its module now omits it.
  *
  * Call it on the shard's thread before the cleanup can begin to delete them.
  */

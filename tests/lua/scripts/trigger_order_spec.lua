@@ -75,6 +75,9 @@ for _, kind in ipairs(deployments.KINDS) do
       catch_up("People", "welcome")
       at:reload { ["people.lua"] = PEOPLE:format(STREAM, "") }
       for _, id in ipairs { "ada", "bob" } do assert(at.db:put("People", { Id = id })) end
+      if kind == "server" then
+        assert.matches("paused a trigger that its module omits: table People, trigger welcome", at.node:read_log())
+      end
       if kind ~= "ring" then at:crash() end
       local kept = stats("People", "welcome")
       assert.are.same({ true, 2, 1 }, { kept.paused, kept.lag_records, kept.dead_letters })
