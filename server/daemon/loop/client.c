@@ -340,7 +340,8 @@ static void closed(struct pl_link *link)
 
     if (c->moving_fd > 0 && end_move(c))
         return;
-    c->gone = c->is_abandoned = true;
+    c->is_abandoned = true;
+    c->gone = true;
     note_departure(c);
     if (c->held_bytes > 0)
         c->kind->drop_held(c);
