@@ -1019,6 +1019,12 @@ uint64_t replica_deposed_term(const struct replica *replica)
     return term < replica->machine->all->newest_terms[replica->group % MACHINES_GROUPS] ? term : 0;
 }
 
+static struct pl_members newest_members(const struct pl_consensus *consensus)
+{
+    return consensus == NULL ? (struct pl_members){ 0 }
+                             : *pl_consensus_members(consensus, pl_consensus_last(consensus));
+}
+
 struct replica_grounds replica_grounds_of(const struct replica *replica)
 {
     const struct pl_shard *shard = replica->shard;
@@ -1026,16 +1032,21 @@ struct replica_grounds replica_grounds_of(const struct replica *replica)
     if (!pl_shard_leads(shard))
         return (struct replica_grounds){ 0 };
     return (struct replica_grounds){ pl_shard_lead_term(shard), replica_deposed_term(replica) != 0,
-                                     pl_group_confirmed(shard->group), pl_shard_applied(shard)->entry };
+                                     pl_group_confirmed(shard->group), pl_shard_applied(shard)->entry,
+                                     newest_members(shard->group->consensus) };
 }
 
-/* Such an answer is wrong only now and then, so its grounds are asked for. */
+/*
+ * Such an answer is wrong only now and then, so its grounds are asked for. New voters may have answered earlier than the old
+ * ones, so after a change of members `confirmed` can be back where it was before the confirmation.
+ */
 void replica_check_answer(const struct replica *replica, struct replica_grounds asked, const char *what)
 {
     struct replica_grounds now = replica_grounds_of(replica);
     struct machine *machine = replica->machine;
     bool is_unconfirmed = now.confirmed == asked.confirmed && now.confirmed != UINT64_MAX &&
-                          now.applied_entry == asked.applied_entry;
+                          now.applied_entry == asked.applied_entry &&
+                          pl_members_equal(&now.members, &asked.members);
 
     if (asked.term != 0 && asked.term == pl_shard_lead_term(replica->shard) &&
         (asked.is_deposed || is_unconfirmed))

@@ -209,6 +209,7 @@ struct replica_grounds {
     uint64_t term;
     bool is_deposed;
     uint64_t confirmed, applied_entry;
+    struct pl_members members; /* the newest in its log, whose majority confirms */
 };
 struct replica_grounds replica_grounds_of(const struct replica *replica);
 

@@ -18,9 +18,14 @@
  */
 enum { COUNT = 200, RUN_MS = 6000, CORRUPTION_SEEDS = 20 };
 
-static const uint64_t failed_once[] = {
-    1, 90168, 1798146224119968266, 1798146224119968604, 1798162736345161, 1798230000008089, 1798230000019172
-};
+static const uint64_t failed_once[] = { 1,
+                                        248,
+                                        90168,
+                                        1798146224119968266,
+                                        1798146224119968604,
+                                        1798162736345161,
+                                        1798230000008089,
+                                        1798230000019172 };
 
 /* The sum over all seeds. */
 static const struct sum {
