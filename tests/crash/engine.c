@@ -6,7 +6,8 @@
 
 #include <stdio.h>
 
-enum { CLOCK_STEP_NS = 3000000, TRIGGERS_MS = 45, TRIGGERS_LONG_MS = 1000 };
+/* TRIGGERS_MS outlasts the pauses before retries, so that most dead letters are stored while power can still be lost. */
+enum { CLOCK_STEP_NS = 3000000, TRIGGERS_MS = 400, TRIGGERS_LONG_MS = 1000 };
 
 /* Time passes with every look at the clock, so that what waits for it has its turn, and the same one each time. */
 static uint64_t step_clock(void *state)
