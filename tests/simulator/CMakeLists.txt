@@ -101,7 +101,7 @@ foreach(name follower_told_early reader_releases_early keyless_write_unseen star
 endforeach()
 
 # A leader that was paused with its clocks answers without a confirmation.
-foreach(name read watermark absence transaction condition prepare barrier)
+foreach(name read watermark absence transaction condition barrier)
   pl_mutant_program(${name}_unconfirmed ring_simulator $<TARGET_OBJECTS:planted_${name}_unconfirmed>)
   pl_must_fail(${name}_unconfirmed ${name}_unconfirmed 2000 1)
 endforeach()

@@ -287,6 +287,25 @@ static void the_answer_to_a_resolve_of_unknown_locks_waits_for_a_round(void)
     check_resolution_waits(PL_MESSAGE_RESOLVE);
 }
 
+/* It takes no locks, so it has no entry whose commit would confirm the lead. */
+static void the_answer_to_a_prepare_that_only_validates_waits_for_a_round(void)
+{
+    struct pl_prepare_message message = { .attempt = { .term = 100, .counter = 1 },
+                                          .purpose = PL_PREPARE_FUNCTION,
+                                          .only_validates = true,
+                                          .op.name = PL_OP_TRANSACT_WRITE };
+    struct pl_rpc_queue other = { .group = OTHER_GROUP };
+    struct rig r;
+
+    begin_leader(&r);
+    message.catalog_version = r.tables->catalog_version;
+    pl_prepare_message_write(&message, &other.message);
+    pl_rpc_queue_send(&other, 0, PL_MESSAGE_PREPARE, 0);
+    hear(&r, &other);
+    check_answer_waits(&r);
+    end(&r);
+}
+
 static void fetch(struct rig *r, bool is_query)
 {
     static const char key[PL_KEY_PREFIX_BYTES];
@@ -340,6 +359,7 @@ int main(void)
     RUN(the_archiver_waits_for_a_round);
     RUN(the_answer_to_an_inquiry_waits_for_a_round);
     RUN(the_answer_to_a_resolve_of_unknown_locks_waits_for_a_round);
+    RUN(the_answer_to_a_prepare_that_only_validates_waits_for_a_round);
     RUN(only_a_fetched_query_waits_for_a_round);
     RUN(the_answer_about_a_gap_waits_for_a_round);
     return test_summary();
