@@ -183,15 +183,23 @@ export const press = (within, name) => within.getByRole("button", { name, exact:
 /** Waits until no dialog is left. One is hidden at once, but removed only when the view has reacted, and an item's address goes last. */
 export const closed = (page) => eventually(() => page.evaluate(() => Boolean(document.querySelector("dialog")) || /[?&]item=/.test(location.hash)), false);
 
-/** Handles the next request whose line, or else address, matches. @param {RegExp} pattern */
-function onceFor(page, pattern, handle) {
-  let isUsed = false;
-  return page.route("**/*", (route) => {
-    if (isUsed || !pattern.test(route.request().postData() ?? route.request().url())) return route.fallback();
-    isUsed = true;
-    return handle(route);
-  });
+/**
+ * Handles the requests whose line, or else address, matches.
+ * The route stays with the page, because Chromium 150 never answers the requests that are on their way when its last route is removed.
+ * @param {RegExp} pattern
+ * @param {(route: any, stop: () => void) => unknown} handle
+ * @returns {Promise<() => void>} `stop`, after which requests pass
+ */
+export async function intercept(page, pattern, handle) {
+  let isActive = true;
+  const stop = () => void (isActive = false);
+  await page.route("**/*", (route) =>
+    (isActive && pattern.test(route.request().postData() ?? route.request().url()) ? handle(route, stop) : route.fallback()));
+  return stop;
 }
+
+/** Handles only the next such request. @param {RegExp} pattern */
+export const onceFor = (page, pattern, handle) => intercept(page, pattern, (route, stop) => (stop(), handle(route)));
 
 /** @param {(route: any) => Promise<() => Promise<void>>} begin returns what finishes the request */
 async function hold(page, pattern, begin) {

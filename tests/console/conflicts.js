@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Writes that meet another change, a slow link or a lost reply, and clicks that come twice. These tests share one page.
 import assert from "node:assert/strict";
-import { afterEach, it } from "node:test";
+import { it } from "node:test";
 import { folderWith } from "../dynamo/lib/local.js";
 import { startNode } from "../dynamo/lib/server.js";
 import { LOST_REPLY, cellsOf, closed, errorOf, eventually, holdReply, holdRequest, inspect, loseReply, press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
@@ -42,7 +42,6 @@ suite("acting once", () => {
   const valueOf = (name) => at.page.getByLabel(`Value of ${name}`, { exact: true });
   const changes = () => cellsOf(at.page, "Changes of the stored item");
   const rowOf = async (Id) => (await cellsOf(at.page, "Items")).find(([first]) => first === Id)?.filter(Boolean);
-  afterEach(() => at.page.unrouteAll({ behavior: "ignoreErrors" }));
 
   async function openItem(item) {
     await run(at.server, `PUT Things ${JSON.stringify(item)}`);

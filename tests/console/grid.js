@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { startServer } from "../dynamo/lib/server.js";
-import { HOSTILE, cellsOf, closed, errorOf, eventually, inspect, press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
+import { HOSTILE, cellsOf, closed, errorOf, eventually, inspect, intercept, press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
 
 suite("the grid", () => {
   const at = sharedPage(startServer);
@@ -143,16 +143,16 @@ suite("the grid", () => {
   it("downloads a provisioned table in small pages, and waits when it is throttled", async () => {
     const page = await showNew("Slow", numbered(12, () => ({ Text: "x".repeat(8000) })), { throughput: { read: 10, write: 1000 } }), limits = [];
     // A real throttle would depend on the speed of the machine.
-    await page.route("**/lines", (route) => {
-      const limit = /^SCAN Slow LIMIT (\d+)/.exec(route.request().postData())?.[1];
-      return limit && limits.push(Number(limit)) === 3 ? route.fulfill({ body: "ERR ProvisionedThroughputExceededException Too fast.\n" }) : route.fallback();
+    const stop = await intercept(page, /^SCAN Slow LIMIT /, (route) => {
+      const [, limit] = /LIMIT (\d+)/.exec(route.request().postData());
+      return limits.push(Number(limit)) === 3 ? route.fulfill({ body: "ERR ProvisionedThroughputExceededException Too fast.\n" }) : route.fallback();
     });
     await press(page, "Download");
     await page.getByLabel("Format").selectOption("jsonl");
     const [download] = await Promise.all([page.waitForEvent("download"), press(page.getByRole("dialog"), "Download")]);
     assert.equal(readFileSync(await download.path(), "utf8").trim().split("\n").length, 12);
     assert.ok(limits.length > 3 && Math.max(...limits) <= 5, `${limits}`);
-    await page.unroute("**/lines");
+    stop();
   });
 
   it("says how many items an expiry attribute deletes, and asks first", async () => {

@@ -11,7 +11,7 @@ import { ask, jsonOf } from "../dynamo/lib/console.js";
 import { makeFolder, secretOf, until } from "../dynamo/lib/keys.js";
 import { folderWith } from "../dynamo/lib/local.js";
 import { BINARY, startGroups, startNode, startSpare } from "../dynamo/lib/server.js";
-import { HOSTILE, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
+import { HOSTILE, cellsOf, errorOf, eventually, inspect, intercept, open, press, resultOf, run, suite, visit } from "./browser.js";
 
 const DIGITS = "12345678901234567890123456789012345678";
 const QUOTED = JSON.stringify(HOSTILE);
@@ -214,23 +214,22 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     for (const incomplete of [undefined, "n2 has not answered"]) {
       const body = `END ${JSON.stringify({ count: 0, incomplete })}\n`;
       await visit(page, "#/tables");
-      await page.route("**/lines", (route) => route.request().postData() === "PROBLEMS" ? route.fulfill({ body }) : route.fallback());
+      const stop = await intercept(page, /^PROBLEMS$/, (route) => route.fulfill({ body }));
       await visit(page, "#/health");
       await page.getByText(incomplete ?? "No job, trigger").waitFor();
       assert.equal(await page.locator(".all-clear").count(), incomplete ? 0 : 1);
-      await page.unroute("**/lines");
+      stop();
     }
   });
 
   it("says on Health that the store is damaged", async () => {
     const page = await at.show("#/health"), notice = page.locator(".notice.bad", { hasText: "damaged" });
-    await page.route("**/lines", async (route) => {
-      if (route.request().postData() !== "STATS") return route.fallback();
+    const stop = await intercept(page, /^STATS$/, async (route) => {
       const response = await route.fetch();
       return route.fulfill({ response, body: (await response.text()).replace('"damaged":false', '"damaged":true') });
     });
     await notice.waitFor();
-    await page.unrouteAll({ behavior: "wait" });
+    stop();
     await notice.waitFor({ state: "detached" });
   });
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { secretOf } from "../dynamo/lib/keys.js";
 import { startNode } from "../dynamo/lib/server.js";
-import { cellsOf, editorText, eventually, open, press, resultOf, run, runInWorkbench, sharedPage, signIn, suite, visit } from "./browser.js";
+import { cellsOf, editorText, eventually, onceFor, open, press, resultOf, run, runInWorkbench, sharedPage, signIn, suite, visit } from "./browser.js";
 
 suite("statements", () => {
   const at = sharedPage(async () => {
@@ -50,7 +50,7 @@ suite("statements", () => {
     await runInWorkbench(page, "/* don't;\n */ UPDATE/**/Notes SET t = 'a--b\n/*c*/' WHERE id = 5; SELECT s FROM Wide WHERE n = 5; SELECT s FROM Wide WHERE n = 9");
     await page.getByText("No item matches.").waitFor();
     assert.deepEqual([await cellsOf(page, "Rows"), (await stored(5)).t], [[["5"]], "a--b\n/*c*/"]);
-    await page.route("**/api", (route) => route.fulfill({ body: "{}" }), { times: 1 });
+    await onceFor(page, /SELECT \* FROM Notes/, (route) => route.fulfill({ body: "{}" }));
     await runInWorkbench(page, "SELECT * FROM Notes");
     await page.getByText("This answer is not from Perilune").waitFor();
   });
