@@ -667,6 +667,18 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
                     folder, NULL);
 }
 
+/* Regions that agree can have settled while a link is still paused. */
+static void resume_links(struct run *run, struct region *region)
+{
+    for (struct region *other = run->world.regions; other < run->world.regions + run->world.count; other++) {
+        if (other == region)
+            continue;
+        region_command(region, "RESUME %s", other->name.data);
+        region_command(other, "RESUME %s", region->name.data);
+    }
+    pass_some_ms(run, REGION_HELLO_MS);
+}
+
 /* It writes, reads ahead of its original, and gives orders. None of that may reach the others. */
 static void run_twin(struct run *run, struct region *original, const char *folder)
 {
@@ -675,6 +687,7 @@ static void run_twin(struct run *run, struct region *original, const char *folde
     uint64_t incarnation = original->incarnation, first = world->regions->incarnation;
     char from[16];
 
+    resume_links(run, original);
     open_region(run, world->count, 1, folder, original);
     world->has_twin = twin->ring.machines.healed = true;
     twin->ring.machines.wall_ms = original->ring.machines.wall_ms;
