@@ -45,9 +45,9 @@ function jsonOf(attributes, isTyped, blank = "") {
 const keysOf = (table) => Object.entries(TABLES[table]).reduce(
   (keys, [name, [type, texts]]) => keys.flatMap((key) => texts.map((text) => [...key, [name, type, text]])), [[]]);
 
-/** Every item has expired, and no sweep removes it. */
-const putOf = (table, key, mark) =>
-  `PUT ${table} ${jsonOf([...key, ["mark", "S", `${mark} `.repeat(40)], ["until", "N", String(Math.floor(Date.now() / 1e8) * 1e5)]])}`;
+const NOW_S = Math.floor(Date.now() / 1000);
+const putOf = (table, key, mark, until = NOW_S + 86_400) =>
+  `PUT ${table} ${jsonOf([...key, ["mark", "S", `${mark} `.repeat(40)], ["until", "N", String(until)]])}`;
 
 function keyOf(c, table) {
   const key = c.oneOf(keysOf(table)).map((attribute) => [...attribute]);
@@ -279,6 +279,15 @@ describe("simple and general gets at an idle server", () => {
         for (const reply of replies) assert.match(reply, /Exception/);
       }
       nobody.close();
+    });
+
+    // A server sweeps once after its start. If the later get still finds the item, the earlier one must have found it too.
+    it(`return an item that has expired in ${way}`, async () => {
+      const { short, general } = await eventually(async () => {
+        await world.root.must(putOf("Names", [["p", "S", "a"]], "expired", NOW_S - 60));
+        return { short: await get(world.root, "Names", 1, SHORT), general: await get(world.root, "Names", 1, GENERAL) };
+      }, (seen) => seen.general[0].includes("expired"));
+      assert.deepEqual(short, general);
     });
 
     // A get costs 47.5 of the 300 units that the table keeps. The eighth would have to wait for half a minute.
