@@ -1,6 +1,6 @@
 # Developed with GCC 16 and CMake 4.4. A bare Debian 12 must still build the server, with its GCC 12 and CMake 3.25.
 cmake_minimum_required(VERSION 3.25...4.4)
-project(perilune VERSION 0.7.0 LANGUAGES C)
+project(perilune VERSION 0.8.0 LANGUAGES C)
 
 set(PL_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined or thread")
 set(PL_PROFILE "" CACHE STRING "generate or use: the two steps of a profile-guided build with GCC")

@@ -61,22 +61,22 @@
     X(DEFINITIONS_4, 33, "definitions-4") /* those that 0.5.0 adds, and libraries from LuaRocks */           \
     X(DEFINITIONS_5, 34, "definitions-5") /* those of 0.6.0, inherited fields, and followed additions */     \
     X(JOB_RESULTS, 35, "job-results")     /* the latest result of each job */                                \
-    X(RELEASE_7, 36, "release-7")         /* all that 0.7.0 stores or sends, and 0.6.0 would misread */
+    X(RELEASE_7, 36, "release-7")         /* all that 0.7.0 stores or sends, and 0.6.0 would misread */      \
+    X(RELEASE_8, 37, "release-8")         /* all that 0.8.0 stores or sends, and 0.7.0 would misread */
 
-/* GCC and Clang widen an enum as far as its values need. */
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = UINT64_C(1) << (bit),
-enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };
+enum pl_feature : uint64_t { PL_FEATURE_MAP(PL_FEATURE_BIT) };
 #undef PL_FEATURE_BIT
 
 #define PL_FEATURES_ON_DEMAND                                                                                \
     ((pl_feature_set)(PL_FEATURE_RING | PL_FEATURE_RUNS | PL_FEATURE_COMPRESSION | PL_FEATURE_ARCHIVE |      \
                       PL_FEATURE_RECOVERY | PL_FEATURE_MIGRATIONS | PL_FEATURE_GLOBAL_TABLES))
-#define PL_FEATURE_NEWEST ((pl_feature_set)PL_FEATURE_RELEASE_7)
+#define PL_FEATURE_NEWEST ((pl_feature_set)PL_FEATURE_RELEASE_8)
 #define PL_FEATURES_BASE  (pl_features_supported() & ~(PL_FEATURES_ON_DEMAND | PL_FEATURE_NEWEST))
 
 /** The error message for whatever needs PL_FEATURE_NEWEST in a database that lacks it. */
 #define PL_FEATURE_NOT_ENABLED                                                                               \
-    "the feature release-7 is not enabled yet: run perilune upgrade once all nodes have release 0.7.0"
+    "the feature release-8 is not enabled yet: run perilune upgrade once all nodes have release 0.8.0"
 
 /** The set of all features of this release. */
 pl_feature_set pl_features_supported(void);

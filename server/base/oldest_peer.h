@@ -8,7 +8,7 @@
  * The oldest release that may run in one cluster with this one, and a feature that it has and all earlier releases lack. HELLO
  * shows that feature. No other code compares releases, so whatever serves only nodes before this one can be deleted.
  */
-#define PL_OLDEST_PEER_RELEASE "0.6.0"
-#define PL_OLDEST_PEER_FEATURE PL_FEATURE_JOB_RESULTS
+#define PL_OLDEST_PEER_RELEASE "0.7.0"
+#define PL_OLDEST_PEER_FEATURE PL_FEATURE_RELEASE_7
 
 #endif

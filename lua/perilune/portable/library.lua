@@ -5,7 +5,7 @@ local sha256 = require "perilune.portable.sha256"
 local types = require "perilune.portable.types"
 
 local library = {
-  version = "0.7.0",
+  version = "0.8.0",
   null = types.null,
   binary = types.binary,
   list = types.list,

@@ -22,7 +22,7 @@ static void log_features(const struct pl_shard *shard, pl_feature_set added)
 {
     if ((added & PL_FEATURES_BASE) != 0)
         pl_log(shard->options.logger, PL_LOG_INFO, "enabled a feature",
-               "the base: releases before 0.6.0 can no longer open this data directory");
+               "the base: releases before 0.7.0 can no longer open this data directory");
     for (added &= ~PL_FEATURES_BASE; added != 0; added &= added - 1)
         pl_log(shard->options.logger, PL_LOG_INFO, "enabled a feature",
                "%s: releases without it can no longer open this data directory", pl_feature_word(added));

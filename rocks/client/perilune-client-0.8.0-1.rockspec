@@ -1,6 +1,6 @@
 rockspec_format = "3.0"
 package = "perilune-client"
-version = "0.7.0-1"
+version = "0.8.0-1"
 -- `luarocks make` builds the checkout and ignores this. Whoever packages the rock puts in the address of the sources.
 source = { url = "git+file:///path/to/perilune" }
 description = {
