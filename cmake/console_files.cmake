@@ -1,5 +1,6 @@
 # Puts the console into the program: the files of console/, and Debian's CodeMirror and Chart.js with their licences.
-# The assembler includes the bytes, so editing a file does not configure the build again.
+include(${CMAKE_CURRENT_LIST_DIR}/embed.cmake)
+
 set(PL_JAVASCRIPT_DIR /usr/share/javascript CACHE PATH "Where the folders codemirror and chart.js are")
 set(PL_JAVASCRIPT_DOC_DIR /usr/share/doc CACHE PATH "Where libjs-codemirror/copyright and libjs-chart.js/copyright are")
 
@@ -28,20 +29,14 @@ function(pl_write_console_files output)
   if(PL_CONSOLE)
     pl_list_console_files()
   endif()
-  set(text "#include \"daemon/http/console.h\"\n\n")
   set(rows "")
   foreach(path source IN ZIP_LISTS paths sources)
     if(NOT EXISTS ${source})
       message(FATAL_ERROR "${source} is missing: install libjs-codemirror and libjs-chart.js, set PL_JAVASCRIPT_DIR and "
                           "PL_JAVASCRIPT_DOC_DIR, or build without the console with -DPL_CONSOLE=OFF")
     endif()
-    string(MAKE_C_IDENTIFIER pl_console_${path} name)
-    string(APPEND text "extern const char ${name}[] __attribute__((visibility(\"hidden\")));\n"
-      "extern const char ${name}_end[] __attribute__((visibility(\"hidden\")));\n"
-      "__asm__(\".pushsection .rodata\\n${name}: .incbin \\\"${source}\\\"\\n${name}_end: .popsection\");\n")
-    string(APPEND rows "    { \"${path}\", ${name}, ${name}_end },\n")
+    pl_embed(${source} array)
+    string(APPEND rows "    { \"${path}\", ${array}, ${array} + sizeof ${array} - 1 },\n")
   endforeach()
-  file(CONFIGURE OUTPUT ${output} CONTENT "${text}\nconst struct pl_console_file pl_console_files[] = {\n${rows}    { 0 },\n};\n" @ONLY)
-  # Link-time optimisation could put the table into another object than the assembler's labels.
-  set_source_files_properties(${output} PROPERTIES OBJECT_DEPENDS "${sources}" COMPILE_OPTIONS -fno-lto)
+  pl_write_embedded(${output} daemon/http/console.h "const struct pl_console_file pl_console_files[] = {\n${rows}    { 0 },\n};")
 endfunction()

@@ -1,12 +1,11 @@
-# Compiles the files that `perilune new` writes into the program. Editing one of them configures the build again.
+# Compiles the files that `perilune new` writes into the program.
+include(${CMAKE_CURRENT_LIST_DIR}/embed.cmake)
 
 # Appends a row to `text` in the caller's scope. In a name, "dot-" stands for a leading dot.
 macro(pl_add_project_file name source)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${source})
-  file(READ ${PROJECT_SOURCE_DIR}/${source} bytes HEX)
-  string(REGEX REPLACE "(..)" [[\\x\1]] bytes "${bytes}")
+  pl_embed(${PROJECT_SOURCE_DIR}/${source} array)
   string(REGEX REPLACE "^dot-" "." dotted ${name})
-  string(APPEND text "    { \"${dotted}\", \"${bytes}\" },\n")
+  string(APPEND text "    { \"${dotted}\", ${array} },\n")
 endmacro()
 
 macro(pl_add_project_files folder)
@@ -16,7 +15,7 @@ macro(pl_add_project_files folder)
 endmacro()
 
 function(pl_write_project_files output)
-  set(text "#include \"cli/project.h\"\n\nconst struct pl_project_file pl_project_files[] = {\n")
+  set(text "const struct pl_project_file pl_project_files[] = {\n")
   pl_add_project_files(packaging/project README.md perilune.conf dot-busted dot-editorconfig dot-gitignore dot-luarc.json
                        tables/projects.lua tables/tasks.lua spec/tasks_spec.lua)
   pl_add_project_file(types/perilune.lua lua/perilune/meta.lua)
@@ -26,5 +25,5 @@ function(pl_write_project_files output)
   pl_add_project_files(examples/chat-web package.json main.js server.js public/index.html public/chat.js tables/rooms.lua
                        test/chat.test.js)
   pl_add_project_file(types/perilune.lua lua/perilune/meta.lua)
-  file(CONFIGURE OUTPUT ${output} CONTENT "${text}    { 0 },\n};\n" @ONLY)
+  pl_write_embedded(${output} cli/project.h "${text}    { 0 },\n};")
 endfunction()
