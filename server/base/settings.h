@@ -47,6 +47,20 @@
            "address for the protocol of DAX clients; port 0 picks a free port")                              \
     SERVER(advertise_dax, ADDRESS_OR_OFF, FOR_ALL, "advertise-dax", "off", 0, 0, "HOST:PORT|off",            \
            "address announced to DAX clients; off uses the one that each has reached")                       \
+    SERVER(gateway, ADDRESS_OR_OFF, FOR_SERVERS, "gateway", "off", 0, 0, "HOST:PORT|off",                    \
+           "public address for browsers and phones, which reaches only procedures with callers")             \
+    SERVER(gateway_files, TEXT, FOR_SERVERS, "gateway-files", "", 0, 0, "DIR",                               \
+           "folder of files that the gateway serves to everybody")                                           \
+    SERVER(gateway_origins, TEXT, FOR_SERVERS, "gateway-origins", "", 0, 0, "ORIGIN,...|*",                  \
+           "web pages that may use the gateway, besides its own and those on loopback")                      \
+    SERVER(gateway_proxies, TEXT, FOR_SERVERS, "gateway-proxies", "", 0, 0, "CIDR,...",                      \
+           "proxies whose X-Forwarded-For the gateway believes")                                             \
+    SERVER(gateway_rate, NUMBER, FOR_SERVERS, "gateway-rate", "200", 0, 1000000, "N",                        \
+           "requests per second for each session, or each address without one; 0 disables this")             \
+    SERVER(gateway_body_bytes, NUMBER, FOR_SERVERS, "gateway-body-bytes", "262144", 1, 16777216, "N",        \
+           "maximum size of a public request's body, or of a socket's message")                              \
+    SERVER(gateway_connections, NUMBER, FOR_SERVERS, "gateway-connections", "10000", 1, 1000000, "N",        \
+           "maximum number of connections at the gateway; one address gets a tenth")                         \
     SERVER(tls_cert, TEXT, FOR_ALL, "tls-cert", "", 0, 0, "FILE",                                            \
            "certificate chain in PEM format; the client ports then require TLS")                             \
     SERVER(tls_key, TEXT, FOR_ALL, "tls-key", "", 0, 0, "FILE",                                              \

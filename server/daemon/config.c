@@ -783,6 +783,8 @@ static const struct {
     { "Common", " scripts watch data in-memory seed seed-var listen http " },
     { "Access",
       " tls-cert tls-key access access-keys line-access eval keys-file watch-secrets http-origins console " },
+    { "Gateway", " gateway gateway-files gateway-origins gateway-proxies gateway-rate gateway-body-bytes "
+                 "gateway-connections " },
     { "Monitoring", " log-format log-level slow-ms log-rejected admin " },
     { "Storage", " partitions sync memory-mb text-memory-mb vector-memory-mb archive-keep-mb hold compress "
                  "runs runs-after-bytes"
