@@ -1,8 +1,11 @@
 # podman build -t perilune . && podman run -p 127.0.0.1:8000:8000 -e PERILUNE_ACCESS=open -v perilune:/var/lib/perilune perilune
 FROM docker.io/library/debian:trixie-slim AS build
+# ./dev fetches the compiler with micromamba, which needs the certificates.
+COPY --from=docker.io/mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 COPY . /src
 WORKDIR /src
-# A warning that is new in this Debian's compiler must not stop the build.
+# A warning that is new in a later compiler must not stop the build.
 ARG PL_WERROR=OFF
 RUN ./dev package && cp build/package/*.deb /perilune.deb
 

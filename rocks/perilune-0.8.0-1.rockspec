@@ -8,9 +8,9 @@ description = {
   detailed = [[
 Tables, items, secondary indexes, conditional writes, in a directory of your program's own: require "perilune", and
 the whole engine runs in your process. The rock includes the client, perilune.connect, which needs LuaSocket.
-What the build needs comes from Debian with: apt-get install gcc libc6-dev
-cmake ninja-build pkg-config liblua5.4-dev libuv1-dev liblmdb-dev libcjson-dev libxxhash-dev nettle-dev
-libutf8proc-dev libstemmer-dev liblz4-dev libzstd-dev
+The build needs GCC 16 and CMake 4.4 on the path. The rest comes from Debian with: apt-get install libc6-dev
+ninja-build pkg-config liblua5.4-dev libuv1-dev liblmdb-dev libcjson-dev libxxhash-dev nettle-dev
+libutf8proc-dev libstemmer-dev liblz4-dev libzstd-dev libsodium-dev libgmp-dev
 libcurl4-openssl-dev]],
   license = "MIT",
 }
@@ -20,6 +20,7 @@ external_dependencies = {
   LMDB = { header = "lmdb.h" },
   CJSON = { header = "cjson/cJSON.h" },
   NETTLE = { header = "nettle/hmac.h" },
+  SODIUM = { header = "sodium.h" },
   UTF8PROC = { header = "utf8proc.h" },
   STEMMER = { header = "libstemmer.h" },
   XXHASH = { header = "xxhash.h" },

@@ -14,10 +14,11 @@ jobs:
     timeout-minutes: 60
     steps:
       - name: Install what a checkout needs
-        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates npm
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2 # with which ./dev fetches the compiler, CMake and Node.js
       - run: ./dev package
       - name: Check that the tag names this version
         run: test "$(build/packaged/perilune version)" = "perilune ${GITHUB_REF_NAME#v}"

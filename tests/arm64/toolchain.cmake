@@ -1,7 +1,8 @@
-# Cross-compiles for arm64 with Debian's compiler. CMAKE_SYSROOT names the directory that tests/arm64/make-sysroot has made.
+# Cross-compiles for arm64 with Debian's Clang. CMAKE_SYSROOT names the directory that tests/arm64/make-sysroot has made.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
+set(CMAKE_LINKER_TYPE LLD)
 
 # -R makes qemu reuse addresses. Without it, its memory grows with each store that a test opens.
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -R 64G -L ${CMAKE_SYSROOT})

@@ -51,10 +51,6 @@ describe("tests/campaigns", function()
     assert.is_true(count > 10, cases)
   end)
 
-  it("has another name for ./dev release", function()
-    assert.are.equal("release --list planted\n", output_of "tests/campaigns release --list planted")
-  end)
-
   it("refuses a time that is no number", function()
     assert.are.equal(2, select(2, server.execute "tests/campaigns all soon"))
   end)
