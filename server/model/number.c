@@ -24,8 +24,8 @@ enum {
 };
 
 #define TEN_POWERS_FROM(power)                                                                               \
-    (power), (power)*10, (power)*100, (power)*1000, (power)*10000, (power)*100000, (power)*1000000,          \
-        (power)*10000000, (power)*100000000, (power)*1000000000
+    (power), (power) * 10, (power) * 100, (power) * 1000, (power) * 10000, (power) * 100000,                 \
+        (power) * 1000000, (power) * 10000000, (power) * 100000000, (power) * 1000000000
 #define E10 ((u128)UINT64_C(10000000000))
 
 static const u128 tens[PL_NUMBER_DIGITS_MAX + 1 + 1] = {
@@ -33,7 +33,7 @@ static const u128 tens[PL_NUMBER_DIGITS_MAX + 1 + 1] = {
     TEN_POWERS_FROM(E10),
     TEN_POWERS_FROM(E10 *E10),
     /* 10^39 is more than 2^128, so the last entry is wrong, and never used. */
-    TEN_POWERS_FROM(E10 *E10 *E10),
+    TEN_POWERS_FROM(E10 * E10 * E10),
 };
 
 static const char overflow_text[] = PL_NUMERAL_OVERFLOW, underflow_text[] = PL_NUMERAL_UNDERFLOW;
@@ -553,7 +553,7 @@ bool pl_number_to_int64(const struct pl_number *number, int64_t *out)
     v = number->coefficient * tens[number->exponent];
     if (v > limit)
         return false;
-    *out = number->negative ? (int64_t) - (uint64_t)v : (int64_t)v;
+    *out = number->negative ? (int64_t)-(uint64_t)v : (int64_t)v;
     return true;
 }
 

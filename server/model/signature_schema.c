@@ -64,9 +64,9 @@ static void describe_map(const struct pl_value_type *type, cJSON *schema)
 /* Plain JSON has {"$binary":"..."} and {"$set":[...]} for the values that JSON lacks. */
 static void describe_marker(const struct pl_value_type *type, cJSON *schema)
 {
-    static const enum pl_type elements[] = {
-        [PL_TYPE_SS] = PL_TYPE_S, [PL_TYPE_NS] = PL_TYPE_N, [PL_TYPE_BS] = PL_TYPE_B
-    };
+    static const enum pl_type elements[] = { [PL_TYPE_SS] = PL_TYPE_S,
+                                             [PL_TYPE_NS] = PL_TYPE_N,
+                                             [PL_TYPE_BS] = PL_TYPE_B };
     struct pl_value_type element = { .declared.type = elements[type->declared.type] };
     struct pl_value_type binary = { .declared = { .name = pl_str("$binary"), .type = PL_TYPE_S } };
     struct pl_value_type set = { .declared = { .name = pl_str("$set"), .type = PL_TYPE_L },

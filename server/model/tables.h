@@ -23,7 +23,7 @@ struct pl_tables {
     struct pl_closed_stream {
         struct pl_table *table; /* as it was then: its name, keys, view, stream id and label. One reference */
         int64_t closed_ms;
-    } * closed_streams;
+    } *closed_streams;
     uint32_t closed_stream_count;
     struct pl_table **backups; /* see recovery.h. Sorted by id; one reference each */
     uint32_t backup_count;

@@ -19,7 +19,7 @@ static struct cached_zone {
     struct cached_zone *older;
     struct pl_zone *zone;
     char name[PL_ZONE_NAME_MAX + 1], version[16];
-} * _Atomic newest;
+} *_Atomic newest;
 
 static FILE *open_file(const char *name)
 {

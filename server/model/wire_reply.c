@@ -131,7 +131,7 @@ static void put_sentence(struct pl_buf *out, const void *field)
     struct pl_bytes text = pl_str((*(struct pl_reason *const *)field)->text);
 
     pl_wire_put_number(out, text.len);
-    for (size_t at = 0, len; at<text.len; at += len> 0 ? len : 1) {
+    for (size_t at = 0, len; at < text.len; at += len > 0 ? len : 1) {
         len = pl_utf8_length((const uint8_t *)text.data + at, text.len - at);
         pl_buf_append_bytes(out, len > 0 ? pl_bytes(text.data + at, len) : pl_str("?"));
     }

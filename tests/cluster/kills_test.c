@@ -166,10 +166,7 @@ static void upgrading_and_going_back_shows_no_error(void)
 
 /* ------------------------------------------------------------------------------------------------------ */
 
-#define STORY(word, test)                                                                                    \
-    {                                                                                                        \
-        word, #test, test                                                                                    \
-    }
+#define STORY(word, test) { word, #test, test }
 
 static const struct story {
     const char *word, *name;

@@ -131,7 +131,7 @@ int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *out)
 
 int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*body)(void *), void *arg)
 {
-    int (*create)(pthread_t * thread, const pthread_attr_t *attributes, void *(*body)(void *), void *arg);
+    int (*create)(pthread_t *thread, const pthread_attr_t *attributes, void *(*body)(void *), void *arg);
 
     if (around != NULL && atomic_load(&around->lacks_threads)) {
         fputs("a thread was refused\n", stderr);

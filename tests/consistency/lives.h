@@ -14,7 +14,7 @@ struct lives {
     struct lives_client {
         unsigned life; /* of the server that the link goes to */
         struct link link;
-    } * clients;
+    } *clients;
 
     /* Under the recorder's lock: */
     unsigned life;    /* how often the server has become ready */

@@ -23,7 +23,7 @@ struct lossy_disk {
         bool owns_fd; /* the file was closed meanwhile */
         uint64_t offset, len;
         char before[];
-    } * writes; /* not yet synced, newest first */
+    } *writes; /* not yet synced, newest first */
 };
 
 void lossy_disk_init(struct lossy_disk *lossy, struct pl_disk below);

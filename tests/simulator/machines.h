@@ -113,7 +113,7 @@ struct machines {
     struct {
         uint64_t entry, digest; /* one more than the entry's index; 0: none was seen */
         uint16_t group;
-    } * digests;
+    } *digests;
 
     /* A replica's shard has finished these; yours until you submit them again. */
     void (*finished)(struct replica *replica, struct pl_operation *op);

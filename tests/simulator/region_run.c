@@ -623,11 +623,11 @@ static void open_region(struct run *run, uint32_t place, uint16_t nodes, const c
 
 static void begin(struct run *run, uint64_t seed, const char *folder)
 {
-    static const uint32_t most[FAULTS] = {
-        [CRASH] = 120, [FULL_DISK] = 100, [CUT] = 150,    [CUT_INSIDE] = 150, [HAND_OVER] = 300,
-        [JUMP] = 300,  [PAUSE] = 200,     [LEAVE] = 250,  [FORCE] = 60,       [RESTORE] = 40,
-        [ALTER] = 400, [MOVE] = 6000,     [INSPECT] = 200
-    };
+    static const uint32_t most[FAULTS] = { [CRASH] = 120,      [FULL_DISK] = 100, [CUT] = 150,
+                                           [CUT_INSIDE] = 150, [HAND_OVER] = 300, [JUMP] = 300,
+                                           [PAUSE] = 200,      [LEAVE] = 250,     [FORCE] = 60,
+                                           [RESTORE] = 40,     [ALTER] = 400,     [MOVE] = 6000,
+                                           [INSPECT] = 200 };
     struct region_world *world = &run->world;
     uint64_t large, size;
 

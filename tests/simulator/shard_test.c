@@ -33,10 +33,7 @@ static const struct sum {
     size_t offset; /* in an outcome */
     bool is_rare;
 } sums[] = {
-#define SUM(what, field)                                                                                     \
-    {                                                                                                        \
-        what, offsetof(struct shards_outcome, field)                                                         \
-    }
+#define SUM(what, field) { what, offsetof(struct shards_outcome, field) }
     SUM("writes", writes),
     SUM("strong reads", reads),
     SUM("eventual reads", eventual_reads),

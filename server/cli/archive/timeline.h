@@ -41,7 +41,7 @@ struct pl_timeline_objects {
     struct pl_timeline_object {
         uint64_t number;
         int64_t modified_ms; /* by the storage's clock */
-    } * each;                /* in ascending order; the caller frees it */
+    } *each;                 /* in ascending order; the caller frees it */
     size_t count;
 };
 

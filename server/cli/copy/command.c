@@ -34,8 +34,8 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
                         "the source's region [that of an AWS host, AWS_REGION, or us-east-1]", 0 },
     [FROM + CREDENTIALS] = { "--from-credentials", "FILE",
                              "AWS's credentials file [AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY]", 0 },
-    [FROM +
-        PROFILE] = { "--from-profile", "NAME", "the profile in that file, or else in ~/.aws/credentials", 0 },
+    [FROM + PROFILE] = { "--from-profile", "NAME", "the profile in that file, or else in ~/.aws/credentials",
+                         0 },
     [FROM + CA] = { "--from-ca", "FILE", "trust these certificate authorities for the source", 0 },
     [FROM + PROXY] = { "--from-proxy", "URL",
                        "reach the source through this proxy; env takes it from https_proxy", 0 },

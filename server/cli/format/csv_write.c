@@ -167,9 +167,8 @@ static int spool_items(struct writer *writer)
 /* Other delimiters are quoted too, so that no reader takes one of them for the file's. */
 static bool needs_quotes(struct pl_bytes text)
 {
-    static const bool special[256] = {
-        ['"'] = true, [','] = true, [';'] = true, ['|'] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true
-    };
+    static const bool special[256] = { ['"'] = true,  [','] = true,  [';'] = true, ['|'] = true,
+                                       ['\t'] = true, ['\r'] = true, ['\n'] = true };
 
     for (size_t i = 0; i < text.len; i++)
         if (special[(uint8_t)text.data[i]])

@@ -22,7 +22,7 @@ struct pl_backup_manifest {
         uint64_t id, item_count;
         uint64_t seen_count; /* by a reader, so far */
         bool is_migrating;   /* only some of its items have the new shape */
-    } * tables;
+    } *tables;
     size_t table_count;
 };
 

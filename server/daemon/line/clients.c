@@ -40,9 +40,9 @@ struct tour {
 
 static const char *state_of(const struct pl_client *client, const struct pl_client_activity *activity)
 {
-    static const char *const states[] = {
-        [PL_CLIENT_RUNS] = "running", [PL_CLIENT_WAITS] = "waiting", [PL_CLIENT_STREAMS] = "streaming"
-    };
+    static const char *const states[] = { [PL_CLIENT_RUNS] = "running",
+                                          [PL_CLIENT_WAITS] = "waiting",
+                                          [PL_CLIENT_STREAMS] = "streaming" };
 
     if (!pl_client_is_open(client))
         return client->moving_fd > 0 ? "idle" : "closing";

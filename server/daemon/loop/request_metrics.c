@@ -151,9 +151,9 @@ static inline size_t bucket_of(uint64_t duration_ns)
 
 static uint32_t operation_of(const struct pl_metered_request *request)
 {
-    static const uint32_t first[] = {
-        [PL_METERED_LINE] = 0, [PL_METERED_HTTP] = FIRST_CALL, [PL_METERED_DAX] = FIRST_DAX_CALL
-    };
+    static const uint32_t first[] = { [PL_METERED_LINE] = 0,
+                                      [PL_METERED_HTTP] = FIRST_CALL,
+                                      [PL_METERED_DAX] = FIRST_DAX_CALL };
 
     return first[request->protocol] + request->index;
 }

@@ -67,7 +67,7 @@ struct pl_catalog {
         uint32_t table_id;
         uint64_t hash; /* of the text of the module that the table's index functions came from */
         bool has_current_terms;
-    } * codes;
+    } *codes;
     uint32_t code_count;
     uint64_t modules_hash;   /* pl_pack_hash(); 0: it has no such record */
     size_t modules_bytes;    /* of the packed set */

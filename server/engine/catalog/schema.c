@@ -202,7 +202,7 @@ static bool same_entries(const struct pl_index *old, const struct pl_index *new)
         return same_vectors(old->vector, new->vector) && same_keys(&old->keys, &new->keys);
     if ((new->is_unique && !old->is_unique) || (new->has_claims && !old->has_claims))
         return false; /* its values were not counted */
-    return old->global == new->global &&same_keys(&old->keys, &new->keys) && same_projection(old, new);
+    return old->global == new->global && same_keys(&old->keys, &new->keys) && same_projection(old, new);
 }
 
 static bool same_function(const struct pl_index *old, const struct pl_index *new, bool same_code)
@@ -217,7 +217,7 @@ static bool same_function(const struct pl_index *old, const struct pl_index *new
 /* A vector index may have left out items with a null in a filter that now becomes optional. */
 static bool takes_more_nulls(const struct pl_index *old, const struct pl_index *new)
 {
-    for (uint8_t i = 0; new->vector != NULL &&i < new->vector->filter_count; i++)
+    for (uint8_t i = 0; new->vector != NULL && i < new->vector->filter_count; i++)
         if (new->vector->filters[i].is_optional && !old->vector->filters[i].is_optional)
             return true;
     return false;

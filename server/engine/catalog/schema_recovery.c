@@ -166,7 +166,7 @@ bool pl_schema_shortens_recovery(const struct pl_catalog *before, const struct p
         const struct pl_table *old = before->tables->tables[i],
                               *new = pl_tables_find(after->tables, old->name);
 
-        if (new != NULL &&new->recovery_days < old->recovery_days)
+        if (new != NULL && new->recovery_days < old->recovery_days)
             return true;
     }
     return false;

@@ -31,7 +31,7 @@ static int compare_computed(const struct pl_index_work *work, const struct pl_in
         rc = pl_computed_index_recall(work, index, *before, &old);
     if (rc == 0 && new.count > 0 && before != NULL && old.count == 0)
         rc = compute(work, index, before, &old);
-    for (uint32_t i = 0; i < new.count &&rc == 0; i++)
+    for (uint32_t i = 0; i < new.count && rc == 0; i++)
         rc = old.count > 0 && pl_computed_entries_find(&old, new.all[i].key, &at) ? 0 : ADDS_VALUE;
     return rc;
 }

@@ -34,7 +34,7 @@ int pl_trial_init(struct pl_trial *trial, const struct pl_table *before, const s
 
         /* An edited function gets the next writes, even if its version prevents a rebuild. */
         if (old == NULL || old->id != new->id || old->rebuild_id != new->rebuild_id ||
-            (new->projection == PL_PROJECT_FUNCTION &&before != after))
+            (new->projection == PL_PROJECT_FUNCTION && before != after))
             trial->indexes[i].is_tried = has_work = true;
     }
     return has_work;

@@ -12,7 +12,7 @@ struct pl_finished {
     struct pl_finished_work {
         uint32_t id;
         bool is_backfill;
-    } * each;
+    } *each;
     uint32_t count;
 };
 

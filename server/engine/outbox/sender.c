@@ -527,7 +527,7 @@ void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn,
     pair.target = pl_fields_take_u16(&in);
     is_owner = pl_fields_take_bool(&in);
     last = pl_fields_take_u64(&in);
-    outbox->silent_groups[from / 8] &= (uint8_t) ~(1U << from % 8);
+    outbox->silent_groups[from / 8] &= (uint8_t)~(1U << from % 8);
     queue = in.failed ? NULL : *slot_of(outbox, pair);
     if (queue == NULL)
         return;

@@ -29,7 +29,7 @@ struct pl_sequences {
         atomic_uint_fast64_t applied;                     /* all records up to here are visible */
         atomic_uint_fast64_t grouped[PL_SEQUENCE_GROUPS]; /* the last ones of the streams in each group */
         atomic_uint_fast64_t trims;                       /* how often any of its streams was trimmed */
-    } * at;
+    } *at;
     atomic_bool suspended;
     atomic_uint news[PL_SEQUENCE_NEWS_SLOTS], news_for_all; /* see pl_sequences_news() */
 };

@@ -175,7 +175,7 @@ static void put_keys(struct pl_buf *out, const struct pl_key_schema *keys, const
 
 void pl_stream_append(const struct pl_stream_write *write, struct pl_buf *change)
 {
-    bool new_image = write->new != NULL &&shows_new(write->table->stream);
+    bool new_image = write->new != NULL && shows_new(write->table->stream);
     bool old_image = write->old != NULL && shows_old(write->table->stream);
     bool keys_alone = !new_image && !old_image;
     uint8_t key[PL_STREAM_KEY_BYTES];

@@ -281,7 +281,7 @@ int pl_functions_before_write(const struct pl_functions *functions, struct pl_wr
     context->has_called_refuse = rc == PL_EREJECTED && call.rc == 0;
     if (rc != 0)
         return rc;
-    *unchanged = call.same || (new != NULL &&pl_bytes_equal(call.item.bytes, new->bytes));
+    *unchanged = call.same || (new != NULL && pl_bytes_equal(call.item.bytes, new->bytes));
     if (new != NULL)
         *out = *unchanged ? *new : call.item;
     return 0;

@@ -14,7 +14,7 @@
  * "(" may begin a condition or an operand, and only the text behind its ")" shows which. So or() returns an
  * operand when it read nothing else, and the caller decides whether an operand may stand there.
  */
-static struct pl_expr_node * or (struct pl_expr_parser * p);
+static struct pl_expr_node *or(struct pl_expr_parser *p);
 
 static const char *expression_name(enum pl_expr_kind kind)
 {
@@ -625,7 +625,7 @@ static struct pl_expr_node *primary(struct pl_expr_parser *p)
         if (pl_expr_parser_enter(p) != 0)
             return NULL;
         pl_expr_lexer_advance(&p->lexer);
-        node = pl_expr_parser_close_brackets(p, or (p));
+        node = pl_expr_parser_close_brackets(p, or(p));
     } else {
         node = bare_operand(p);
     }
@@ -652,7 +652,7 @@ static int need_condition(struct pl_expr_parser *p, const struct pl_expr_node *n
     return 0;
 }
 
-static struct pl_expr_node * not(struct pl_expr_parser * p)
+static struct pl_expr_node *not(struct pl_expr_parser *p)
 {
     struct pl_expr_node *node;
 
@@ -699,19 +699,19 @@ static struct pl_expr_node *joined(struct pl_expr_parser *p, const char *keyword
     return left;
 }
 
-static struct pl_expr_node * and (struct pl_expr_parser * p)
+static struct pl_expr_node *and(struct pl_expr_parser *p)
 {
-    return joined(p, "AND", PL_EXPR_NODE_AND, not );
+    return joined(p, "AND", PL_EXPR_NODE_AND, not);
 }
 
-static struct pl_expr_node * or (struct pl_expr_parser * p)
+static struct pl_expr_node *or(struct pl_expr_parser *p)
 {
     return joined(p, "OR", PL_EXPR_NODE_OR, and);
 }
 
 struct pl_expr_node *pl_expr_parser_condition(struct pl_expr_parser *p)
 {
-    struct pl_expr_node *node = or (p);
+    struct pl_expr_node *node = or(p);
 
     if (node == NULL || need_condition(p, node) != 0 || pl_expr_parser_expect_end(p) != 0)
         return NULL;

@@ -202,7 +202,7 @@ static int check_functions(struct pl_expr_parser *p, struct pl_update *update)
 
 static int parse(struct pl_expr_parser *p, struct pl_update *update)
 {
-    static int (*const steps[])(struct pl_expr_parser * p, struct pl_update * update) = {
+    static int (*const steps[])(struct pl_expr_parser *p, struct pl_update *update) = {
         read_clauses, check_names, check_values, make_targets, check_set_operands, check_functions,
     };
     int rc = 0;

@@ -401,9 +401,9 @@ int pl_json_take_number_text(struct pl_json_reader *r, struct pl_bytes *out, str
 
 int pl_json_take_literal(struct pl_json_reader *r, struct pl_reason *why)
 {
-    static const char *const words[] = {
-        [PL_JSON_TRUE] = "true", [PL_JSON_FALSE] = "false", [PL_JSON_NULL] = "null"
-    };
+    static const char *const words[] = { [PL_JSON_TRUE] = "true",
+                                         [PL_JSON_FALSE] = "false",
+                                         [PL_JSON_NULL] = "null" };
     enum pl_json_kind kind = peek(r);
     size_t len;
 

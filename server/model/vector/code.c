@@ -125,11 +125,8 @@ static uint64_t random_bits(uint64_t position)
 /* The factor 1/8 undoes the growth in the six calls of mix() that follow. */
 static void flip_signs(float *elements, size_t count, uint64_t round)
 {
-#define SIGN(bits, bit) ((bits) >> (bit)&1 ? -0.125F : 0.125F)
-#define SIGNS(bits)                                                                                          \
-    {                                                                                                        \
-        SIGN(bits, 0), SIGN(bits, 1), SIGN(bits, 2), SIGN(bits, 3)                                           \
-    }
+#define SIGN(bits, bit) ((bits) >> (bit) & 1 ? -0.125F : 0.125F)
+#define SIGNS(bits)     { SIGN(bits, 0), SIGN(bits, 1), SIGN(bits, 2), SIGN(bits, 3) }
 #define FOUR_ROWS(bits) SIGNS(bits), SIGNS((bits) + 1), SIGNS((bits) + 2), SIGNS((bits) + 3)
     static const float factors[16][4] = { FOUR_ROWS(0), FOUR_ROWS(4), FOUR_ROWS(8), FOUR_ROWS(12) };
 #undef FOUR_ROWS

@@ -26,7 +26,7 @@ struct pl_write_buffer {
         bool is_watched; /* it is final, and a loop may need its present image for a further page */
         struct pl_past_image *past;     /* watched images that combining has replaced, the newest first */
         struct pl_known_entry *entries; /* of the present image, in the local indexes that were queried */
-    } * notes;
+    } *notes;
     struct pl_operation **found; /* room for the result of pl_write_buffer_find() */
     uint32_t count, capacity;
     uint32_t added_count;    /* including those that were combined */

@@ -16,7 +16,7 @@ struct pl_write_chains {
     struct pl_write_link {
         uint64_t hash;
         int32_t earlier, later; /* positions; -1: none */
-    } * links;
+    } *links;
     uint32_t *slots; /* twice `capacity` of them. 1 + the position of a chain's newest link; 0: free */
     uint32_t count, capacity;
 };

@@ -55,10 +55,10 @@ struct pl_dynamo_member {
 
 /* A structure from an array of its members. */
 #define PL_DYNAMO_STRUCTURE_OF(shape_name, array)                                                            \
-    {                                                                                                        \
-        .kind = PL_DYNAMO_STRUCTURE, .name = (shape_name), .members = (array),                               \
-        .member_count = sizeof(array) / sizeof(array)[0]                                                     \
-    }
+    { .kind = PL_DYNAMO_STRUCTURE,                                                                           \
+      .name = (shape_name),                                                                                  \
+      .members = (array),                                                                                    \
+      .member_count = sizeof(array) / sizeof(array)[0] }
 
 enum { PL_DYNAMO_MEMBERS_MAX = 40 };
 

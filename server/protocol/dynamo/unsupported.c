@@ -32,10 +32,7 @@ static int say(struct pl_dynamo_request *request, const char *body)
     "Kinesis destinations are not supported. Read the table's stream, or use a trigger with deliver"
 #define NO_POLICY  "resource policies are not supported. Give each access key its permissions in --keys-file"
 #define NO_SCALING "auto scaling is not supported. Use BillingMode PAY_PER_REQUEST, which has no limit"
-#define REFUSAL(call, text)                                                                                  \
-    {                                                                                                        \
-        "DynamoDB_20120810." call, call ": " text                                                            \
-    }
+#define REFUSAL(call, text) { "DynamoDB_20120810." call, call ": " text }
 
 const char *pl_dynamo_unsupported_message(struct pl_bytes target)
 {

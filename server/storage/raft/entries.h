@@ -19,7 +19,7 @@ struct pl_entries {
         uint64_t begin, end; /* positions of its first record, and behind its ENTRY */
         char *bytes;         /* as in entry.h; NULL: the journal has them */
         size_t len;
-    } * at;
+    } *at;
     size_t count, capacity;
     size_t kept_bytes;
     size_t forgotten; /* so many from the first on have no bytes */

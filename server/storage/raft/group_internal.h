@@ -28,7 +28,7 @@ struct pl_group_reading {
     struct pl_group_members {
         uint64_t index;
         struct pl_members members;
-    } * members; /* what entries say about members, in order */
+    } *members; /* what entries say about members, in order */
     uint32_t members_count;
     bool is_salvaged; /* the last checkpoint is PL_JOURNAL_SALVAGED */
 };

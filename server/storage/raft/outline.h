@@ -16,11 +16,11 @@ struct pl_outline {
     uint64_t last;
     struct pl_term_run {
         uint64_t first, term;
-    } * runs;
+    } *runs;
     struct pl_configuration {
         uint64_t index;
         struct pl_members members;
-    } * configurations; /* the first is the one as of the base */
+    } *configurations; /* the first is the one as of the base */
     uint32_t run_count, run_capacity, configuration_count, configuration_capacity;
 };
 

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "expr_request.h"
 
-#define ATTRIBUTE(n, t)                                                                                      \
-    {                                                                                                        \
-        .name = { .data = n, .len = sizeof n - 1 }, .type = t                                                \
-    }
+#define ATTRIBUTE(n, t) { .name = { .data = n, .len = sizeof n - 1 }, .type = t }
 
 static const struct pl_key_schema only_partition = { .partition = { ATTRIBUTE("pk", PL_TYPE_S) },
                                                      .partition_count = 1 };
@@ -100,7 +97,7 @@ static void the_constant_may_come_first(void)
 
 static void only_key_conditions_are_left(void)
 {
-    static const char *const operator= "Invalid operator used in KeyConditionExpression: ";
+    static const char *const operator = "Invalid operator used in KeyConditionExpression: ";
     static const char *const refused[][2] = {
         { "pk = \"a\" OR sk = 1", "OR" },
         { "NOT pk = \"a\"", "NOT" },

@@ -381,7 +381,7 @@ static void expand(struct pl_buf *out, const char *choices)
             at = c + 1;
     for (; *at != '\0' && *at != '|'; at++)
         if (*at == '$')
-            expand(out, rules[(uint8_t) * ++at]);
+            expand(out, rules[(uint8_t)*++at]);
         else
             pl_buf_append_byte(out, (uint8_t)*at);
 }
@@ -690,10 +690,7 @@ static void a_request_without_memory_is_refused(void)
     }
 }
 
-#define BYTES(text)                                                                                          \
-    {                                                                                                        \
-        text, sizeof text - 1                                                                                \
-    }
+#define BYTES(text) { text, sizeof text - 1 }
 
 struct refusal {
     struct pl_bytes bytes;

@@ -3,7 +3,7 @@
 
 #include "test.h"
 
-#define S(seconds) ((uint64_t)(seconds)*1000000000)
+#define S(seconds) ((uint64_t)(seconds) * 1000000000)
 
 static void a_streak_lasts_from_its_first_failure_until_a_success(void)
 {

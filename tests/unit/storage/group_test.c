@@ -73,18 +73,9 @@ static void refuse(const struct pl_journal_record *records, struct pl_group_head
     pl_journal_close(journal);
 }
 
-#define CHANGE                                                                                               \
-    {                                                                                                        \
-        .kind = PL_JOURNAL_CHANGE, .index = 1, .term = 1                                                     \
-    }
-#define ENTRY(i, t, end)                                                                                     \
-    {                                                                                                        \
-        .kind = PL_JOURNAL_ENTRY, .index = i, .term = t, .payload = end                                      \
-    }
-#define BASE(i, t)                                                                                           \
-    {                                                                                                        \
-        .kind = PL_JOURNAL_BASE, .index = i, .term = t, .payload = members_of_one()                          \
-    }
+#define CHANGE           { .kind = PL_JOURNAL_CHANGE, .index = 1, .term = 1 }
+#define ENTRY(i, t, end) { .kind = PL_JOURNAL_ENTRY, .index = i, .term = t, .payload = end }
+#define BASE(i, t)       { .kind = PL_JOURNAL_BASE, .index = i, .term = t, .payload = members_of_one() }
 
 static void records_that_contradict_each_other_are_refused(void)
 {

@@ -19,7 +19,7 @@ struct shadow {
     struct shadow_item {
         struct shadow_item *next;
         char *key, *text; /* as plain JSON */
-    } * buckets[SHADOW_BUCKETS];
+    } *buckets[SHADOW_BUCKETS];
     size_t count;
     char *position;  /* NULL: at the beginning */
     bool blind;      /* the beginning is trimmed: the stream alone does not say */

@@ -26,7 +26,7 @@ static lua_Integer from_start(lua_Integer at, size_t len)
 {
     if (at >= 0)
         return at;
-    return (size_t) - (lua_Unsigned)at > len ? 0 : (lua_Integer)len + at + 1;
+    return (size_t)-(lua_Unsigned)at > len ? 0 : (lua_Integer)len + at + 1;
 }
 
 /* Lua's own function is the upvalue. */

@@ -198,7 +198,7 @@ void pl_fetches_hear(struct pl_fetches *fetches, struct pl_shard *shard, uint16_
     struct pl_operation *call = fetches->calls.first, *before = NULL;
     struct pl_remote_reads *reads;
 
-    fetches->silent[from / 8] &= (uint8_t) ~(1U << from % 8);
+    fetches->silent[from / 8] &= (uint8_t)~(1U << from % 8);
     for (; call != NULL && reads_of(call)->id != id; call = call->next)
         before = call;
     if (call == NULL || from == shard->rpcs.group)
