@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The errors, and what each of them says about a retry."""
+
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

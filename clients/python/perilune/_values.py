@@ -3,6 +3,7 @@
 
 That has numbers of 38 digits, and markers such as {"$set":[...]}.
 """
+
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Mapping, Set
