@@ -88,6 +88,7 @@ add_library(pl_model STATIC
   partiql/translate.c
   partiql/type.c
   partiql/update.c
+  text/assigned.c
   text/entry.c
   text/fields.c
   text/query.c

@@ -2,11 +2,13 @@
 #include "model/text/unicode.h"
 
 #include "base/error.h"
+#include "model/text/assigned.h"
 
 #include <utf8proc.h>
 
-#define COMPOSED (UTF8PROC_STABLE | UTF8PROC_COMPOSE)
-#define FOLDED   (COMPOSED | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE)
+#define CANONICAL (UTF8PROC_STABLE | UTF8PROC_COMPOSE)
+#define CASELESS  (CANONICAL | UTF8PROC_CASEFOLD)
+#define FOLDED    (CASELESS | UTF8PROC_COMPAT | UTF8PROC_IGNORE)
 
 enum {
     SLICE_BYTES = 256,
@@ -19,22 +21,29 @@ enum {
 
 size_t pl_unicode_decode(struct pl_bytes text, size_t at, int32_t *out)
 {
+    utf8proc_ssize_t len;
+
     *out = 0;
     if (at == text.len)
         return 0;
-    return (size_t)utf8proc_iterate((const uint8_t *)text.data + at, (utf8proc_ssize_t)(text.len - at), out);
+    len = utf8proc_iterate((const uint8_t *)text.data + at, (utf8proc_ssize_t)(text.len - at), out);
+    if (len > 0)
+        return (size_t)len;
+    *out = ' ';
+    return 1;
 }
 
 static bool has_category(int32_t c, utf8proc_category_t first, utf8proc_category_t last)
 {
     utf8proc_category_t category = utf8proc_category(c);
 
-    return category >= first && category <= last;
+    return category >= first && category <= last && pl_unicode_is_assigned(c);
 }
 
+/* Unicode 17 no longer counts ʕ as a small letter. */
 static bool has_case(int32_t c)
 {
-    return has_category(c, UTF8PROC_CATEGORY_LU, UTF8PROC_CATEGORY_LT);
+    return c == U'ʕ' || has_category(c, UTF8PROC_CATEGORY_LU, UTF8PROC_CATEGORY_LT);
 }
 
 bool pl_unicode_is_mark(int32_t c)
@@ -66,9 +75,86 @@ bool pl_unicode_continues_word(int32_t first, int32_t c)
            pl_unicode_is_attached(c);
 }
 
+bool pl_unicode_is_digit(int32_t c)
+{
+    return has_category(c, UTF8PROC_CATEGORY_ND, UTF8PROC_CATEGORY_ND);
+}
+
+/* ---- normal forms ----------------------------------------------------------------------------------- */
+
+static int combining_class(int32_t c)
+{
+    int class = utf8proc_get_property(c)->combining_class;
+
+    return class != 0 && pl_unicode_is_assigned(c) ? class : 0;
+}
+
+void pl_unicode_append_in_order(int32_t *points, size_t count, int32_t c)
+{
+    int class = combining_class(c);
+
+    for (; class != 0 && count > 0 && combining_class(points[count - 1]) > class; count--)
+        points[count] = points[count - 1];
+    points[count] = c;
+}
+
+static size_t decompose_character(int32_t c, utf8proc_option_t options, int32_t out[PL_CHARACTER_POINTS_MAX])
+{
+    utf8proc_ssize_t count = 1;
+
+    out[0] = c;
+    if (pl_unicode_is_assigned(c))
+        count = utf8proc_decompose_char(c, out, PL_CHARACTER_POINTS_MAX, options, NULL);
+    PL_ASSERT(count >= 0 && count <= PL_CHARACTER_POINTS_MAX);
+    return (size_t)count;
+}
+
+size_t pl_unicode_decompose(int32_t c, int32_t out[PL_CHARACTER_POINTS_MAX])
+{
+    return decompose_character(c, FOLDED, out);
+}
+
+static size_t decompose_text(struct pl_bytes text, utf8proc_option_t options, int32_t *points,
+                             size_t count_max)
+{
+    size_t count = 0;
+    int32_t c;
+
+    for (size_t at = 0, len; (len = pl_unicode_decode(text, at, &c)) > 0; at += len) {
+        int32_t parts[PL_CHARACTER_POINTS_MAX];
+        size_t part_count = decompose_character(c, options, parts);
+
+        PL_ASSERT(count + part_count <= count_max);
+        for (size_t i = 0; i < part_count; i++)
+            pl_unicode_append_in_order(points, count++, parts[i]);
+    }
+    return count;
+}
+
+size_t pl_unicode_decompose_text(struct pl_bytes text, int32_t *points, size_t count_max)
+{
+    return decompose_text(text, CANONICAL, points, count_max);
+}
+
+struct pl_bytes pl_unicode_encode(int32_t *points, size_t count)
+{
+    return pl_bytes(points, (size_t)utf8proc_reencode(points, (utf8proc_ssize_t)count, 0));
+}
+
+/* Nothing combines with an unassigned character, so the library sees only the runs between those. */
 struct pl_bytes pl_unicode_compose(int32_t *points, size_t count)
 {
-    return pl_bytes(points, (size_t)utf8proc_reencode(points, (utf8proc_ssize_t)count, COMPOSED));
+    size_t kept = 0;
+
+    for (size_t start = 0, end; start < count; start = end + 1) {
+        for (end = start; end < count && pl_unicode_is_assigned(points[end]);)
+            end++;
+        memmove(points + kept, points + start, (end - start) * sizeof *points);
+        kept += (size_t)utf8proc_normalize_utf32(points + kept, (utf8proc_ssize_t)(end - start), CANONICAL);
+        if (end < count)
+            points[kept++] = points[end];
+    }
+    return pl_unicode_encode(points, kept);
 }
 
 /* ---- lower case ------------------------------------------------------------------------------------- */
@@ -86,39 +172,32 @@ void pl_unicode_cut_slice(struct pl_bytes *rest, struct pl_text_slice *slice)
 
 struct pl_bytes pl_unicode_lower_slice(struct pl_text_slice *slice, int32_t *points)
 {
-    utf8proc_ssize_t count =
-        utf8proc_decompose((const uint8_t *)slice->text.data, (utf8proc_ssize_t)slice->text.len, points,
-                           PL_SLICE_POINTS_MAX, COMPOSED);
+    size_t count = decompose_text(slice->text, CANONICAL, points, PL_SLICE_POINTS_MAX);
 
-    PL_ASSERT(count > 0 && count <= PL_SLICE_POINTS_MAX);
     points[count] = slice->next;
-    for (utf8proc_ssize_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         int32_t c = points[i];
 
-        points[i] = c == CAPITAL_SIGMA && slice->follows_letter && !has_case(points[i + 1])
-                        ? FINAL_SIGMA
-                        : utf8proc_tolower(c);
+        if (c == CAPITAL_SIGMA && slice->follows_letter && !has_case(points[i + 1]))
+            points[i] = FINAL_SIGMA;
+        else if (pl_unicode_is_assigned(c))
+            points[i] = utf8proc_tolower(c);
         slice->follows_letter = has_case(c) || (slice->follows_letter && pl_unicode_is_attached(c));
     }
-    return pl_unicode_compose(points, (size_t)count);
+    return pl_unicode_compose(points, count);
 }
 
 /* The marks are put in order first, because folding turns one of them, the iota subscript, into a letter. */
 struct pl_bytes pl_unicode_caseless_slice(struct pl_text_slice *slice, int32_t *points)
 {
     int32_t decomposed[PL_SLICE_POINTS_MAX];
-    utf8proc_ssize_t count =
-        utf8proc_decompose((const uint8_t *)slice->text.data, (utf8proc_ssize_t)slice->text.len, decomposed,
-                           PL_SLICE_POINTS_MAX, COMPOSED);
-    utf8proc_ssize_t used = 0;
+    size_t count = decompose_text(slice->text, CANONICAL, decomposed, PL_SLICE_POINTS_MAX), used = 0;
 
-    PL_ASSERT(count > 0 && count <= PL_SLICE_POINTS_MAX);
-    for (utf8proc_ssize_t i = 0; i < count; i++) {
-        used += utf8proc_decompose_char(decomposed[i], points + used, PL_SLICE_POINTS_MAX - used,
-                                        COMPOSED | UTF8PROC_CASEFOLD, NULL);
-        PL_ASSERT(used > 0 && used <= PL_SLICE_POINTS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        PL_ASSERT(used + PL_CHARACTER_POINTS_MAX <= PL_SLICE_POINTS_MAX);
+        used += decompose_character(decomposed[i], CASELESS, points + used);
     }
-    return pl_unicode_compose(points, (size_t)used);
+    return pl_unicode_compose(points, used);
 }
 
 /* ---- terms ------------------------------------------------------------------------------------------ */
@@ -210,23 +289,12 @@ size_t pl_unicode_drop_accents(int32_t *points, size_t count, bool *follows_lett
     return kept;
 }
 
-size_t pl_unicode_decompose(int32_t c, int32_t out[PL_CHARACTER_POINTS_MAX])
-{
-    utf8proc_ssize_t count = utf8proc_decompose_char(c, out, PL_CHARACTER_POINTS_MAX, FOLDED, NULL);
-
-    PL_ASSERT(count >= 0 && count <= PL_CHARACTER_POINTS_MAX);
-    return (size_t)count;
-}
-
 struct pl_bytes pl_unicode_fold_slice(struct pl_text_slice *slice, int32_t *points)
 {
     char separated[SEPARATED_BYTES_MAX];
-    struct pl_bytes text = separate_signs(slice, separated);
-    utf8proc_ssize_t count = utf8proc_decompose((const uint8_t *)text.data, (utf8proc_ssize_t)text.len,
-                                                points, PL_SLICE_POINTS_MAX, FOLDED);
+    size_t count = decompose_text(separate_signs(slice, separated), FOLDED, points, PL_SLICE_POINTS_MAX);
 
-    PL_ASSERT(count >= 0 && count <= PL_SLICE_POINTS_MAX);
-    return pl_unicode_compose(points, pl_unicode_drop_accents(points, (size_t)count, &slice->follows_letter));
+    return pl_unicode_compose(points, pl_unicode_drop_accents(points, count, &slice->follows_letter));
 }
 
 /* The modifier letters, such as the apostrophe of Ukrainian, are used in several scripts. */

@@ -7,12 +7,14 @@
 /**
  * The rules by which texts are folded and divided into words, for text indexes and for `perilune.lower`, `perilune.fold`,
  * `perilune.words` and `perilune.terms`. Programs store the results of those functions, so the rules must not change.
+ * They are those of Unicode 15.0. A later character counts as unassigned: it is no letter, and is left as it is.
  */
 
-/** The character at byte `at` of valid UTF-8, or 0 at its end. Returns its length in bytes. */
+/** The character at byte `at`, or 0 at the end. A byte that is not UTF-8 is read as a space. Returns its length in bytes. */
 size_t pl_unicode_decode(struct pl_bytes text, size_t at, int32_t *out);
 
 bool pl_unicode_is_letter_or_digit(int32_t c);
+bool pl_unicode_is_digit(int32_t c); /* 0 to 9, in any script */
 bool pl_unicode_is_mark(int32_t c);
 /** Combining marks, and the vowels and final consonants of Hangul, belong to the character before them. */
 bool pl_unicode_is_attached(int32_t c);
@@ -43,19 +45,27 @@ enum { PL_CHARACTER_POINTS_MAX = 18 };
 /** Fold the case of a character, and decompose it as NFKD does. Returns the number of code points, which is 0 for an invisible one. */
 size_t pl_unicode_decompose(int32_t c, int32_t out[PL_CHARACTER_POINTS_MAX]);
 
+/** Decompose a text as NFD does. Returns the number of code points, which must not exceed `count_max`. */
+size_t pl_unicode_decompose_text(struct pl_bytes text, int32_t *points, size_t count_max);
+
+/** Add `c` to `count` code points. Marks are kept in their canonical order, whichever was typed first. */
+void pl_unicode_append_in_order(int32_t *points, size_t count, int32_t c);
+
 /**
  * Remove the accents from decomposed code points, and return how many are left. `follows_letter` says whether a Latin or Greek
  * letter comes before them, and is updated.
  */
 size_t pl_unicode_drop_accents(int32_t *points, size_t count, bool *follows_letter);
 
-/** Compose code points, and turn them into UTF-8 in place. The array needs one more element than `count`. */
+/** Turn code points into UTF-8 in place. The array needs one more element than `count`. */
+struct pl_bytes pl_unicode_encode(int32_t *points, size_t count);
+/** The same, but compose them first. */
 struct pl_bytes pl_unicode_compose(int32_t *points, size_t count);
 
 /* ---- whole texts ---- */
 
 enum {
-    PL_SLICE_BYTES_MAX = 512, /* utf8proc takes quadratic time to order a run of combining marks */
+    PL_SLICE_BYTES_MAX = 512, /* it takes quadratic time to order a run of combining marks */
     PL_SLICE_POINTS_MAX =
         7 * PL_SLICE_BYTES_MAX, /* a character decomposes into at most 6 code points for each byte */
 };

@@ -3,8 +3,6 @@
 
 #include "base/error.h"
 
-#include <utf8proc.h>
-
 enum {
     WORD_POINTS_MAX = 2 * PL_WORD_BYTES_MAX, /* letters and their marks */
     CHARACTER_POINTS_MAX = 7,                /* so that a pair fits into PL_WORD_BYTES_MAX */
@@ -105,22 +103,15 @@ static bool is_before_mark(const struct pl_words *words)
 {
     int32_t c;
 
-    return utf8proc_iterate((const uint8_t *)words->text.data + words->at,
-                            (utf8proc_ssize_t)(words->text.len - words->at), &c) > 0 &&
-           pl_unicode_is_mark(c);
+    return pl_unicode_decode(words->text, words->at, &c) > 0 && pl_unicode_is_mark(c);
 }
 
 static void decompose_next(struct pl_words *words)
 {
-    const uint8_t *next = (const uint8_t *)words->text.data + words->at;
     int32_t c;
-    utf8proc_ssize_t len = utf8proc_iterate(next, (utf8proc_ssize_t)(words->text.len - words->at), &c);
+    size_t len = pl_unicode_decode(words->text, words->at, &c);
     enum pl_sign sign;
 
-    if (len < 0) {
-        len = 1;
-        c = ' ';
-    }
     words->points_start = words->at;
     words->at += (uint32_t)len;
     words->point_count = words->points_taken = 0;
@@ -152,23 +143,10 @@ struct points {
     uint32_t count;
 };
 
-static int combining_class(int32_t c)
-{
-    return utf8proc_get_property(c)->combining_class;
-}
-
-/* Marks are kept in their canonical order, so the order in which they were typed makes no difference. */
 static void add_point(struct points *points, int32_t c, uint32_t count_max)
 {
-    uint32_t at = points->count;
-    int class = combining_class(c);
-
-    if (at == count_max)
-        return;
-    for (; class != 0 && at > 0 && combining_class(points->list[at - 1]) > class; at--)
-        points->list[at] = points->list[at - 1];
-    points->list[at] = c;
-    points->count++;
+    if (points->count < count_max)
+        pl_unicode_append_in_order(points->list, points->count++, c);
 }
 
 /* ---- scripts without spaces ------------------------------------------------------------------------- */
@@ -190,7 +168,7 @@ static bool is_unspaced_letter(int32_t c)
 
     for (size_t i = 0; i < sizeof ranges / sizeof *ranges && c >= ranges[i][0]; i++)
         if (c <= ranges[i][1])
-            return pl_unicode_is_letter_or_digit(c) && utf8proc_category(c) != UTF8PROC_CATEGORY_ND;
+            return pl_unicode_is_letter_or_digit(c) && !pl_unicode_is_digit(c);
     return false;
 }
 
@@ -325,13 +303,9 @@ void pl_word_plain(struct pl_bytes spelling, struct pl_word_form *out)
     bool follows_letter = false;
 
     if (!is_ascii(spelling)) {
-        utf8proc_ssize_t count =
-            utf8proc_decompose((const uint8_t *)spelling.data, (utf8proc_ssize_t)spelling.len, points,
-                               POINTS_MAX, UTF8PROC_STABLE | UTF8PROC_DECOMPOSE);
+        size_t count = pl_unicode_decompose_text(spelling, points, POINTS_MAX);
 
-        PL_ASSERT(count > 0 && count <= POINTS_MAX);
-        spelling =
-            pl_unicode_compose(points, pl_unicode_drop_accents(points, (size_t)count, &follows_letter));
+        spelling = pl_unicode_compose(points, pl_unicode_drop_accents(points, count, &follows_letter));
     }
     spelling = pl_bytes_shortened(spelling, PL_WORD_BYTES_MAX);
     memcpy(out->data, spelling.data, spelling.len);

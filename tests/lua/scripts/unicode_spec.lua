@@ -23,6 +23,22 @@ describe("Unicode text", function()
     scratch.same(perilune.list(), perilune.words " \u{301}…")
   end)
 
+  it("gives the results of Unicode 15.0 with any version of utf8proc", function()
+    assert.are.equal("\u{A7CB}\u{10D50}", perilune.fold "\u{A7CB}\u{10D50}") -- capitals of Unicode 16
+    assert.are.equal("a|b", words "a\u{A7CB}b")
+    local checksum = 0
+    for first = 0, 0x333FF, 256 do
+      local texts = {}
+      for c = first, first >> 11 == 0xD800 >> 11 and 0 or first + 255 do
+        texts[#texts + 1] = ("a%s\u{323}\u{301}Σ%s "):format(utf8.char(c), utf8.char(c))
+      end
+      local text = table.concat(texts)
+      local all = perilune.lower(text) .. perilune.fold(text) .. words(text) .. table.concat(perilune.terms(text), "|")
+      for at = 1, #all, 8 do checksum = checksum * 31 + string.unpack("<i8", all:sub(at, at + 7) .. "\0\0\0\0\0\0\0") end
+    end
+    assert.are.equal(3982570423051024180, checksum)
+  end)
+
   it("must be UTF-8", function()
     for _, text in ipairs { "\xff", "a\xc3", "\xed\xa0\x80", "\xc0\x80", "\xf4\x90\x80\x80" } do
       assert.error_matches(function() perilune.words(text) end, "not UTF%-8")
