@@ -2,6 +2,7 @@ add_library(pl_model STATIC
   allowance.c
   base64.c
   builder.c
+  caller.c
   capacity.c
   cron.c
   date_text.c
@@ -26,6 +27,7 @@ add_library(pl_model STATIC
   recovery.c
   refusal.c
   region_request.c
+  route.c
   rows.c
   scope.c
   signature.c
@@ -103,7 +105,7 @@ add_library(pl_model STATIC
   vector/floats.c
   vector/hits.c)
 target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON m
-  PRIVATE PkgConfig::UTF8PROC ${STEMMER_LIBRARY} Threads::Threads)
+  PRIVATE PkgConfig::NETTLE PkgConfig::HOGWEED PkgConfig::SODIUM PkgConfig::UTF8PROC ${STEMMER_LIBRARY} Threads::Threads)
 # Codes are stored, so every compiler and processor must round alike. Their loops are vectorised only with -O3.
 set_source_files_properties(vector/code.c vector/floats.c PROPERTIES COMPILE_OPTIONS "-O3;-ffp-contract=off")
 set_source_files_properties(text/score.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)

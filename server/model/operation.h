@@ -285,6 +285,7 @@ struct pl_asked {
                 struct pl_bytes procedure; /* CALL, which may have a token too: the name */
             };
             struct pl_token_home *token_home; /* see token_home.h. May be NULL, except in a LOCATE_TOKEN */
+            const struct pl_caller *caller;   /* of a CALL: see caller.h. May be NULL */
         };
         /* A write in the buffer of a function transaction. */
         struct pl_call_site site;

@@ -229,6 +229,7 @@ struct pl_table {
         *allowances; /* a reference, the same for all versions; NULL: on demand. See pl_table_share() */
     uint32_t collection_id; /* of the keyspace of collections' sizes; 0: no local index, no collections */
     bool deletion_protection;
+    bool holds_sessions; /* see caller.h. At most one table does */
 
     struct pl_index *indexes; /* sorted by name */
     uint32_t index_count;
@@ -399,7 +400,8 @@ int pl_table_from_json(const struct cJSON *definition, bool functions, struct pl
     X("migrations", OF_ONE_REGION, SET_BEFORE_RESTORE)                                                       \
     X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)                                                     \
     X("attributes", SHARED, SET_AFTER_RESTORE)                                                               \
-    X("attach", LUA_CODE, NOT_RESTORED)
+    X("attach", LUA_CODE, NOT_RESTORED)                                                                      \
+    X("sessions", LUA_CODE, NOT_RESTORED)
 
 enum pl_table_field_trait {
     PL_TABLE_FIELD_FIXED = 1 << 0,         /* sent to a new region, and never changed */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "model/caller.h"
 #include "model/definition_reader.h"
 #include "model/json/json.h"
 
@@ -244,6 +245,46 @@ static int take_attach(const struct pl_definition_reader *l, const cJSON *json)
     return cJSON_IsTrue(json) ? 0 : pl_definition_expected(l, &at, "true", json);
 }
 
+static int take_sessions(const struct pl_definition_reader *l, const cJSON *json)
+{
+    struct pl_definition_place at = { .name = "sessions" };
+    int rc = pl_definition_take_bool(l, &at, json, &l->table->holds_sessions);
+
+    if (rc == 0 && l->table->holds_sessions && (!l->functions || l->table->is_attached))
+        return pl_definition_wrong(l, &at, "only a table that a Lua module defines can hold sessions");
+    return rc;
+}
+
+/* A description spells out what `sessions` stands for, so a definition may do that too. */
+static int imply_field(const struct pl_definition_reader *l, cJSON *json, const char *name, const char *text)
+{
+    const cJSON *given = pl_json_get(json, name);
+
+    if (given == NULL)
+        return cJSON_AddStringToObject(json, name, text) == NULL ? PL_ENOMEM : 0;
+    if (cJSON_IsString(given) && strcmp(given->valuestring, text) == 0)
+        return 0;
+    return pl_definition_wrong(l, &(struct pl_definition_place){ .name = name },
+                               "with sessions it is \"%s\": remove this field", text);
+}
+
+static int take_table(const struct pl_definition_reader *l, const cJSON *json);
+
+static int take_table_of_sessions(const struct pl_definition_reader *l, const cJSON *json)
+{
+    cJSON *whole = cJSON_Duplicate(json, true);
+    int rc = whole == NULL ? PL_ENOMEM : imply_field(l, whole, "partition_key", PL_SESSION_CALLER ":S");
+
+    if (rc == 0)
+        rc = imply_field(l, whole, "sort_key", PL_SESSION_KEY ":S");
+    if (rc == 0)
+        rc = imply_field(l, whole, "ttl", PL_SESSION_ENDS);
+    if (rc == 0)
+        rc = take_table(l, whole);
+    cJSON_Delete(whole);
+    return rc;
+}
+
 static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place protection = { .name = "deletion_protection" };
@@ -255,6 +296,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
         rc = take_name(l, pl_json_get(json, "table"));
     if (rc == 0)
         rc = take_attach(l, pl_json_get(json, "attach"));
+    if (rc == 0)
+        rc = take_sessions(l, pl_json_get(json, "sessions"));
     if (rc == 0 && (!table->is_attached || pl_json_get(json, "partition_key") != NULL))
         rc = pl_definition_take_keys(l, NULL, json, 1, &table->keys);
     if (rc == 0)
@@ -298,7 +341,8 @@ int pl_table_from_json(const cJSON *definition, bool functions, struct pl_table 
     if (l.table == NULL)
         return PL_ENOMEM;
     atomic_init(&l.table->references, 1);
-    rc = take_table(&l, definition);
+    rc = cJSON_IsTrue(pl_json_get(definition, "sessions")) ? take_table_of_sessions(&l, definition)
+                                                           : take_table(&l, definition);
     if (rc != 0) {
         pl_table_unref(l.table);
         return rc;

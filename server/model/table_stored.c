@@ -47,6 +47,8 @@
  * Text indexes (PL_FEATURE_RELEASE_7) come after all other indexes, and have no builds. Each has the kind 4, and ends with:
  * count u8 ▸ for each attribute: name ▸ weight u8; then language, which may be empty ▸ count u8 ▸ for each filter: type u8 ▸ name.
  *
+ * With PL_FEATURE_RELEASE_8, `deletion_protection` has 2 more if the table holds sessions.
+ *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
 enum {
@@ -70,6 +72,7 @@ enum {
     ATOMIC = 64,
     LAMBDA = 128
 };
+enum { PROTECTED = 1, HOLDS_SESSIONS = 2 };
 enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
 enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX, UNIQUE_GLOBAL_INDEX };
 #define UNORDERED (UINT32_C(1) << 31)
@@ -94,6 +97,7 @@ pl_feature_set pl_table_features(const struct pl_table *table)
 {
     return (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
+           (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
            (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0) |
            (table->text_index_count > 0 || pl_table_has_claims(table) ? PL_FEATURE_RELEASE_7 : 0);
 }
@@ -349,7 +353,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
     put_u64(out, (uint64_t)table->stream_created_ms);
     put_throughput(out, table->throughput);
     put_u32(out, table->collection_id);
-    pl_buf_append_byte(out, table->deletion_protection);
+    pl_buf_append_byte(out, (table->deletion_protection ? PROTECTED : 0) |
+                                (table->holds_sessions ? HOLDS_SESSIONS : 0));
     pl_buf_append_byte(out, table->has_before_write);
     put_text(out, table->module);
     pl_buf_append_varint(out, table->index_count + table->text_index_count);
@@ -811,7 +816,7 @@ static void take_migrations(struct decoder *d, struct pl_table *table, bool with
 static void take_table(struct decoder *d, struct pl_table *table)
 {
     enum { OPTIONS = WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS | WITH_HASHES | WITH_TYPES };
-    uint8_t format = take_u8(d, UINT8_MAX);
+    uint8_t format = take_u8(d, UINT8_MAX), flags;
 
     if ((format & ~(OPTIONS | ATTACHED)) != FORMAT)
         fail(d, PL_ECORRUPT);
@@ -829,7 +834,9 @@ static void take_table(struct decoder *d, struct pl_table *table)
     table->stream_created_ms = (int64_t)take_u64(d);
     table->throughput = take_throughput(d);
     table->collection_id = take_u32(d);
-    table->deletion_protection = take_u8(d, 1);
+    flags = take_u8(d, PROTECTED | HOLDS_SESSIONS);
+    table->deletion_protection = (flags & PROTECTED) != 0;
+    table->holds_sessions = (flags & HOLDS_SESSIONS) != 0;
     table->has_before_write = take_u8(d, 1);
     table->module = take_text(d);
     table->is_attached = (format & ATTACHED) != 0;

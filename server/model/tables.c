@@ -39,6 +39,8 @@ static void insert_sorted(struct pl_tables *tables, struct pl_table *table)
     memmove(tables->tables + at + 1, tables->tables + at, (tables->count - at) * sizeof *tables->tables);
     tables->tables[at] = table;
     tables->count++;
+    if (table->holds_sessions)
+        tables->sessions = table;
 }
 
 static void insert_backup(struct pl_tables *tables, struct pl_table *backup)
@@ -105,6 +107,9 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
     for (uint32_t i = 0; i < tables->count; i++)
         if (tables->tables[i]->id != id)
             copy->tables[copy->count++] = pl_table_ref(tables->tables[i]);
+    for (uint32_t i = 0; i < copy->count; i++)
+        if (copy->tables[i]->holds_sessions)
+            copy->sessions = copy->tables[i];
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)
         if (tables->closed_streams[i].table->stream_id != stream_id)
             insert_closed(copy, pl_table_ref(tables->closed_streams[i].table),

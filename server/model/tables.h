@@ -16,6 +16,7 @@ struct pl_tables {
     struct pl_table *
         *by_id; /* the same, sorted by id. NULL in a set that pl_tables_with() has not built up */
     uint32_t count;
+    const struct pl_table *sessions; /* the one of them that holds sessions, or NULL */
     /**
      * Streams that take no more records, because theirs was switched off or their table dropped. They can
      * still be read until they are forgotten. Sorted by stream id, which is by age.

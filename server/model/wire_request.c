@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/wire.h"
 
+#include "model/caller.h"
 #include "model/expr/update.h"
 #include "model/expr/wire.h"
 #include "model/text/request.h"
@@ -363,6 +364,9 @@ static void put_call(struct pl_buf *out, const struct pl_operation *op)
 
     sent.asked.walk = walk_of_call(&op->asked.call);
     pl_wire_put_fields(out, &layout, op->name, &sent, NULL);
+    /* 0.7.0 refuses a request that goes on here, so it never runs a public call as a trusted one. */
+    if (pl_caller_of(op) != NULL)
+        pl_caller_put(out, op->asked.caller);
 }
 
 void pl_wire_write_request(const struct pl_operation *op, struct pl_buf *out)
@@ -429,6 +433,8 @@ int pl_wire_read_request(struct pl_bytes bytes, struct pl_operation *op, struct 
     kind = take_operation(&r, ~OP(CONDITION_CHECK), op, NULL);
     if (kind->children != 0)
         take_children(&r, kind, op);
+    if (op->name == PL_OP_CALL && r.in.len > 0)
+        op->asked.caller = pl_caller_take(&r);
     if (has_call_fields(op)) {
         op->asked.call = call_of_walk(&op->asked.walk);
         op->asked.walk = (struct pl_asked_walk){ 0 };

@@ -1,10 +1,31 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/line_call.h"
 
+#include "daemon/forward/remote_operation.h"
 #include "daemon/line/handlers.h"
 #include "daemon/line/line_metrics.h"
+#include "protocol/line/line_public.h"
+#include "protocol/line/line_reply.h"
+
+static void end(struct pl_line_call *call)
+{
+    if (call->is_public)
+        pl_line_hide_from_public(&call->reply);
+    call->done(call);
+}
 
 /* --- requests --- */
+
+/* This node has parsed the call, so only one of an older release can have failed to. */
+static bool was_misread(const struct pl_request *request)
+{
+    struct pl_reply_line last = pl_reply_line_read_last(pl_buf_view(&request->reply));
+
+    return pl_reply_line_has_code(&last, PL_ESYNTAX) ||
+           (pl_reply_line_has_code(&last, PL_EINVALID) &&
+            memmem(last.message.data, last.message.len, PL_RPC_UNREADABLE_REMEDY,
+                   strlen(PL_RPC_UNREADABLE_REMEDY)) != NULL);
+}
 
 /* Only operations are counted, so that a page which polls for metrics does not plot itself. */
 static void finish(struct pl_request *request)
@@ -12,7 +33,9 @@ static void finish(struct pl_request *request)
     struct pl_line_call *call = request->owner;
     struct pl_request_meter *meter = request->loop->options.meter;
 
-    if (request->written)
+    if (request->written && call->is_public && was_misread(request))
+        pl_line_write_error(&call->reply, request->line.tag, PL_ECLOSED, NULL);
+    else if (request->written)
         pl_buf_append_bytes(&call->reply, pl_buf_view(&request->reply));
     else
         pl_request_write_reply(request, &call->reply);
@@ -20,7 +43,7 @@ static void finish(struct pl_request *request)
         pl_request_meter_end_line(meter, request);
     pl_request_release(request);
     call->request = NULL;
-    call->done(call);
+    end(call);
 }
 
 static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason *why)
@@ -60,6 +83,7 @@ static int run_request(struct pl_line_call *call, const struct pl_line *line)
     request->rows = &call->reply;
     request->authenticated = call->auth.key != NULL ? &call->auth : NULL;
     request->guest = call->guest;
+    request->is_public = call->is_public;
     request->eval = &call->eval;
     request->deferrable = request->may_be_cold = true;
     request->began_ns = pl_client_read_ns(client);
@@ -149,6 +173,8 @@ void pl_line_call_run(struct pl_line_call *call, struct pl_bytes text)
     pl_client_set_key(call->auth.client, call->auth.key);
     if (call->auth.client->gone) /* nothing would notify a TAIL any more */
         rc = PL_ECLOSED;
+    if (rc == 0 && call->is_public && line.verb != &pl_verbs[PL_VERB_CALL])
+        rc = PL_ENOTFOUND;
     if (rc == 0 && pl_request_takes(line.verb))
         rc = run_request(call, &line);
     else if (rc == 0)
@@ -157,7 +183,7 @@ void pl_line_call_run(struct pl_line_call *call, struct pl_bytes text)
         return;
     pl_line_write_error(&call->reply, line.tag, rc, &why);
     pl_request_meter_refuse_line(call->auth.client, line.verb, rc);
-    call->done(call);
+    end(call);
 }
 
 void pl_line_call_deinit(struct pl_line_call *call)

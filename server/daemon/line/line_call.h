@@ -19,6 +19,7 @@ struct pl_line_call {
     struct pl_auth auth;               /* its `client`, and its `key` and `keys` if there are access keys */
     const struct pl_loop_guest *guest; /* as in struct pl_request */
     unsigned eval;                     /* enum pl_eval_setting, for the client's port */
+    bool is_public; /* only a public call runs (protocol/line/line_public.h), and anybody may see the reply */
     void (*done)(struct pl_line_call *call); /* it may free the call */
 
     struct pl_buf reply; /* whole lines. A lack of memory shows in pl_buf_status() */

@@ -8,6 +8,7 @@
 #include "daemon/line/handlers.h"
 #include "daemon/line/waiting_call.h"
 #include "model/attempt_deadline.h"
+#include "model/caller.h"
 #include "protocol/line/line_authorize.h"
 #include "protocol/line/line_reply.h"
 
@@ -407,6 +408,8 @@ static bool run(struct pl_request *request)
         return pl_request_end(request, PL_ENOMEM);
     if (!parse(request))
         return true;
+    if (request->is_public && !pl_call_is_public(&request->op))
+        return pl_request_end(request, PL_ENOTFOUND);
     if (request->deadline_ms != 0 && pl_operation_has_token(&request->op))
         request->op.asked.call.deadline_ms = request->deadline_ms;
     if (request->authenticated != NULL &&

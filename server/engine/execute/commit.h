@@ -38,8 +38,11 @@ struct pl_commit {
     struct pl_direct_runner *direct; /* not NULL: the shard runs the function with this (direct.h) */
     struct pl_wait *wait;            /* NULL unless it may wait (wait.h) */
     uint64_t term;                   /* in which a worker's run has begun; 0: outside a cluster */
-    bool is_current;                 /* nothing was written since the run, so the read set is valid */
-    bool is_discarded;               /* see pl_commit_discard() */
+    uint32_t session_bytes;          /* so many of `reads` are the read of its caller's session */
+    bool
+        is_shared; /* its reads and result are those of an earlier run, so even a direct run needs validation */
+    bool is_current;   /* nothing was written since the run, so the read set is valid */
+    bool is_discarded; /* see pl_commit_discard() */
 
     /* Of a COMMIT without writes: the shard renews and pins this snapshot. If it cannot, it sets this to NULL. */
     struct pl_snapshot *pinned;
@@ -70,6 +73,15 @@ struct pl_dry_run {
     const struct pl_item *stored;
     struct pl_deferred_charges *deferred; /* NULL: a refused request is charged at once (admission.h) */
 };
+
+/** The reads that the function has made itself. They say where a call belongs, and its session does not. */
+static inline struct pl_bytes pl_commit_own_reads(const struct pl_commit *commit)
+{
+    return commit->session_bytes == 0 || commit->session_bytes > commit->reads.len
+               ? commit->reads
+               : pl_bytes(commit->reads.data + commit->session_bytes,
+                          commit->reads.len - commit->session_bytes);
+}
 
 static inline bool pl_is_single_write(const struct pl_operation *op)
 {

@@ -33,6 +33,7 @@ struct pl_wait {
     int client_socket;
 
     /* Of the last run. */
+    uint64_t run_began_ns;
     int64_t began_ms; /* by the wall clock */
     int64_t until_ms; /* the argument of db:wait(); 0: none */
     bool is_wanted;   /* db:wait() has ended it */

@@ -4,6 +4,7 @@ add_library(pl_protocol_line STATIC
   line_clauses.c
   line_client.c
   line_parse.c
+  line_public.c
   line_recovery.c
   line_reply.c
   line_simple_get.c
