@@ -80,12 +80,6 @@ static int read_power_of_two(const struct pl_setting *setting, const char *text,
     return 0;
 }
 
-/* The message of --runs was released before its default had a word, and scripts may match it. */
-static const char *expected_words(const struct pl_setting *setting)
-{
-    return strcmp(setting->name, "runs") == 0 ? "auto|on|off" : setting->argument;
-}
-
 /* YAML and the tools that read it write `true` for yes and on, and `false` for no and off. */
 static bool means(const char *text, struct pl_bytes word)
 {
@@ -108,7 +102,7 @@ static int read_choice(const struct pl_setting *setting, const char *text, unsig
             return 0;
         }
         if (*end == '\0')
-            return wrong(setting, text, expected_words(setting), why);
+            return wrong(setting, text, setting->argument, why);
     }
 }
 

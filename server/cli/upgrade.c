@@ -48,10 +48,6 @@ static int upgrade(struct pl_database *db, struct pl_reason *why)
     struct pl_reply_line reply = { 0 };
     int rc = pl_database_ask(db, &reply, why, "UPGRADE");
 
-    if (rc != 0 && pl_reply_line_has_code(&reply, PL_EUNKNOWN))
-        return pl_reason_set(why, rc,
-                             "a node runs an older release: install this one on all nodes, and restart them. "
-                             "perilune node list shows their releases");
     if (rc != 0)
         return rc;
     puts(pl_bytes_equal(pl_bytes_trim(reply.text), pl_str("{\"enabled\":[]}"))

@@ -131,7 +131,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     }
     request->line = *line;
     request->modules = body;
-    if (line->verb->kind == PL_VERB_OPERATION)
+    if (line->verb->kind == PL_VERB_OPERATION) /* 0.7.0 sends a deadline in the body */
         request->deadline_ms = pl_line_cut_deadline(&body);
     request->wants_working_time =
         line->verb == &pl_verbs[PL_VERB_CALL] && pl_bytes_equal(body, pl_str(PL_WORKING_TIME_REQUEST));

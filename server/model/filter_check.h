@@ -13,7 +13,7 @@
  *     sender ─▸ item's group      a GET with the question (engine/execute/filter_check.h)
  *            ◂─                   0, the refusal, or PL_ECONFLICT if the walk must be repeated
  *
- * Both requests use fields that 0.6.0 ignores in such an operation. So it asks no questions, and answers each with 0.
+ * Both requests borrow fields that such an operation has no other use for.
  */
 
 static inline void pl_filter_check_accept_questions(struct pl_operation *walk, bool accepts)

@@ -11,9 +11,7 @@
 #define PL_WORDS_REQUIRES_TLS "this port requires TLS"
 #define PL_WORDS_NO_AUTH      "AUTH is not needed" /* the server has no access keys */
 
-/* Requests. The first two are matched only by the commands of 0.6.0. */
-#define PL_WORDS_LACKS_CLAUSE " does not take " /* between a verb and the quoted clause */
-#define PL_WORDS_NO_RENAMING  "a table cannot be renamed"
+/* Requests. */
 #define PL_WORDS_DATABASE_TIME                                                                               \
     "the database's time is " /* ends the message of PL_EDEADLINE, with that time */
 #define PL_WORDS_CALL_WAITS          "the procedure waits" /* see model/call_wait.h */

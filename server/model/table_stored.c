@@ -98,8 +98,7 @@ pl_feature_set pl_table_features(const struct pl_table *table)
     return (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
            (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
-           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0) |
-           (table->text_index_count > 0 || pl_table_has_claims(table) ? PL_FEATURE_RELEASE_7 : 0);
+           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
 }
 
 static bool has_hashes(const struct pl_table *table)

@@ -258,8 +258,8 @@ static const struct pl_wire_field result_fields[] = {
       .operations = OP(DESCRIBE) | OP(CALL) | OP(SEARCH) | WALKS | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
-    { MEMBER(reply.is_verbatim), .max = 1 },         /* only with PL_FEATURE_LIBRARY_2 */
-    { MEMBER(reply.token_home), .max = UINT16_MAX }, /* only with PL_FEATURE_RING_TRANSACTIONS */
+    { MEMBER(reply.is_verbatim), .max = 1 },
+    { MEMBER(reply.token_home), .max = UINT16_MAX },
     { MEMBER(reply.text_page), .put = pl_text_page_put, .take = pl_text_page_take, .operations = OP(SEARCH) },
 };
 static const struct pl_wire_layout result_layout = { result_fields,
@@ -282,7 +282,7 @@ static void put_result(struct pl_buf *out, const struct pl_operation *request, c
         reply->item = *reply->duplicate;
     else if (reply->rc == PL_EREJECTED)
         pl_reason_details(reply->why, reply->rc, &reply->item);
-    if (op->name == PL_OP_CALL) { /* `reply.call` has the places where 0.6.0 expects it */
+    if (op->name == PL_OP_CALL) { /* `reply.call` has the places where 0.7.0 expects it */
         reply->count = reply->call.redirect;
         reply->scanned = reply->call.working_ns;
     }

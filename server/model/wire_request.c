@@ -259,7 +259,6 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.region.partition), .max = UINT16_MAX, .operations = PL_WIRE_REGIONS },
     { MEMBER(asked.token_home), .put = put_token_home, .take = take_token_home,
       .operations = OP(TRANSACT_WRITE) | OP(CALL) | OP(LOCATE_TOKEN) },
-    /* Only with PL_FEATURE_RELEASE_7. */
     { MEMBER(asked.text), .put = pl_text_request_put, .take = pl_text_request_take,
       .operations = OP(SEARCH) },
     { MEMBER(asked.walk.claims), .max = PL_CLAIMS_DUPLICATES, .operations = OP(GET) | OP(QUERY) | OP(SCAN) },
@@ -336,7 +335,7 @@ static bool has_call_fields(const struct pl_operation *op)
     return ((OP(CALL) | OP(TRANSACT_WRITE) | OP(LOCATE_TOKEN)) >> op->name & 1) != 0;
 }
 
-/* On the wire, `asked.call` has the places of `asked.walk`, where 0.6.0 expects it. */
+/* On the wire, `asked.call` has the places of `asked.walk`, where 0.7.0 expects it. */
 static struct pl_asked_walk walk_of_call(const struct pl_asked_call *call)
 {
     return (struct pl_asked_walk){ .segment_count = (uint32_t)(call->deadline_ms >> 32),
@@ -401,8 +400,6 @@ static const struct kind *take_operation(struct pl_wire_reader *r, uint64_t allo
     pl_wire_require(r, (op->features & ~pl_features_supported()) == 0,
                     "it needs a feature that this release does not have");
     pl_wire_require(r, pl_actor_stored(op->asked.actor) <= PL_ACTOR_RAW, "its actor is unknown");
-    pl_wire_require(r, op->asked.actor != PL_ACTOR_RAW || (op->features & PL_FEATURE_RAW_WRITES) != 0,
-                    "a raw write does not name its feature");
     pl_wire_require(r, op->asked.run.epochs.len % PL_RUN_EPOCH_BYTES == 0, "its partitions are malformed");
     pl_wire_require(r, !pl_wire_needs_run(op) || op->asked.run.epochs.len > 0, "it names no partitions");
     return kind;
@@ -410,8 +407,8 @@ static const struct kind *take_operation(struct pl_wire_reader *r, uint64_t allo
 
 static void take_children(struct pl_wire_reader *r, const struct kind *kind, struct pl_operation *op)
 {
-    /* That is one group's part of a function's commit (engine/two_phase/attempt.c). */
-    bool is_large = op->name == PL_OP_TRANSACT_WRITE && (op->features & PL_FEATURE_RELEASE_7) != 0;
+    /* It may be one group's part of a function's commit (engine/two_phase/attempt.c). */
+    bool is_large = op->name == PL_OP_TRANSACT_WRITE;
     uint32_t count =
         (uint32_t)pl_wire_take_number(r, is_large ? PL_TRANSACTION_WRITES_MAX : kind->children_max);
 

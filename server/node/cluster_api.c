@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
+#include "base/oldest_peer.h"
+
 #include <stdlib.h>
 
 /* Without a replica there is nothing to hand over, and what other nodes send is lost. */
@@ -158,6 +160,19 @@ static struct pl_node_standing standing_of(struct pl_replica *replica)
     return standing;
 }
 
+static bool has_whole_replica(struct pl_node *node)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+    bool has_one = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        has_one = has_one || pl_driver_stats(hosts[i]->replica->driver).whole;
+        pl_host_release(hosts[i]);
+    }
+    return has_one;
+}
+
 struct pl_node_standing pl_node_standing(struct pl_node *node)
 {
     struct pl_host *host = pl_host_hold(node);
@@ -173,6 +188,8 @@ struct pl_node_standing pl_node_standing(struct pl_node *node)
     standing.damaged = standing.damaged || pl_node_is_corrupt(node);
     standing.features |= pl_datadir_features(node->dir);
     standing.features &= ~(pl_feature_set)PL_FEATURE_COMPRESSION; /* no other node needs it */
+    /* Without a whole replica, a node does not learn which features are enabled. */
+    standing.has_outdated_data = (standing.features & PL_OLDEST_PEER_FEATURE) == 0 && has_whole_replica(node);
     standing.disk_bytes = pl_disk_size_bytes(pl_datadir_path(node->dir));
     if (pl_role_is_ring(&node->role))
         standing.leader = pl_role_leader(&node->role).node;

@@ -209,6 +209,7 @@ struct pl_node_standing {
     uint64_t disk_bytes, disk_free_bytes; /* 0: not known */
     uint64_t store_bytes;
     pl_feature_set features; /* enabled (base/feature.h) */
+    bool has_outdated_data;  /* it has a whole replica, of any group, but lacks PL_OLDEST_PEER_FEATURE */
 };
 struct pl_node_standing pl_node_standing(struct pl_node *node);
 

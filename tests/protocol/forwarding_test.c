@@ -871,7 +871,6 @@ static void problems_gives_up_on_a_node_that_is_alive_and_never_answers(void)
     say(client, "PROBLEMS\n");
     WAIT_UNTIL(atomic_load(&m.dialled) == 2);
     other = link_to(&m, 2, 1);
-    pl_buf_append_bytes(&announcement, pl_str(PL_RPC_TAKES_NAMED));
     say_frame(other, PL_FRAME_OPEN, 0, &announcement);
     asked(other, "problems");
     pl_frame_append(&alive, &(struct pl_frame){ .kind = PL_FRAME_ALIVE });

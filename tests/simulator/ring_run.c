@@ -176,7 +176,7 @@ static void disturb_ring(struct run *run)
     }
 }
 
-/* Until then the ring is like one whose meta group a node of the previous release leads. */
+/* Until then the ring is like old data whose meta group has had no leader yet. */
 static bool enable_base(struct ring *ring)
 {
     struct replica *leader = ring_find_leader(ring, PL_META_GROUP);

@@ -399,8 +399,6 @@ static bool is_expected(const struct ring *ring, const struct ring_call *call)
         return true; /* it, or an earlier send of its token, may have waited for several in a row */
     if (call->rc == PL_EFULL || call->rc == PL_ECLOSED || call->rc == PL_EINPROGRESS)
         return call->sent_ms < ring->calm_ms;
-    if (call->rc == PL_ELIMIT) /* until its coordinator has heard of the upgrade */
-        return ring->history.requests[call->request].bulk > 0;
     if (call->rc == 0 || is_refusal(call->rc) || call->rc == PL_EUNSURE)
         return true;
     if (call->is_repeated) /* but a direct run is abandoned before its token is looked up */

@@ -77,16 +77,12 @@ static const char *keep(const struct pl_template *t, const char *text)
     return copy == NULL ? "" : strcpy(copy, text);
 }
 
-/* Released messages about JSON have the form "FILE: RESOURCE: ...", so there the line comes first. */
 const char *pl_template_place(const struct pl_template *t, const struct pl_element *at)
 {
     const char *resource = t->evaluator->resource;
     struct pl_reason line, place;
 
-    if (at->document->is_json)
-        pl_reason_set(&line, 0, "line %" PRIu32 " of %s", at->line, at->document->path);
-    else
-        pl_reason_set(&line, 0, "%s:%" PRIu32, at->document->path, at->line);
+    pl_reason_set(&line, 0, "%s:%" PRIu32, at->document->path, at->line);
     if (resource == NULL)
         return keep(t, line.text);
     pl_reason_set(&place, 0, "%s: %.255s", line.text, resource);

@@ -188,15 +188,6 @@ static uint16_t hashed_partition(const struct pl_leg *leg)
     return pl_token_hash_partition(leg->op->asked.token, partition_count(leg->loop));
 }
 
-/* A leader of 0.6.0 needs the feature to store a token. must_ask_meta_group() has to know that before the procedure has run. */
-static uint16_t locate_call(const struct pl_leg *leg)
-{
-    if (may_run_anywhere(leg->op))
-        return predict_partition(leg);
-    leg->op->features |= PL_FEATURE_PROCEDURES;
-    return hashed_partition(leg);
-}
-
 /*
  * Find the partitions that the operation needs. An invalid one goes to partition 0, whose owner is the meta group. That
  * group has the newest tables, so its error message is the right one.
@@ -217,7 +208,7 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
     else if (op->name == PL_OP_REGION_READ || op->name == PL_OP_REGION_WRITE)
         out->first = out->last = op->asked.region.partition < count ? op->asked.region.partition : 0;
     else if (op->name == PL_OP_CALL)
-        out->first = out->last = locate_call(leg);
+        out->first = out->last = may_run_anywhere(op) ? predict_partition(leg) : hashed_partition(leg);
     else if (pl_wire_needs_run(op))
         out->last = (uint16_t)(count - 1);
     else if (locate_copy(leg, out) == PL_ENOMEM)
@@ -318,7 +309,7 @@ static uint16_t propose_home(const struct pl_leg *leg, uint16_t hashed)
 {
     uint16_t partition, group;
 
-    if (!atomic_load(&leg->loop->routing->has_token_pointers) || !find_data(leg, &partition))
+    if (!find_data(leg, &partition))
         return hashed;
     group = route_of(leg, partition).group;
     if (!has_leader(leg->loop, group) || atomic_load(&pl_port_of(leg->loop, group)->role->is_unfit))
@@ -695,8 +686,6 @@ static void returned(struct pl_forward *forward, int rc, const struct pl_reason 
         take_token_home(leg);
     else
         pl_remote_operation_complete(forward, leg->loop, leg->needs_plan ? leg->tables : NULL, op);
-    if (op->reply.token_home != 0 && !atomic_load(&leg->loop->routing->has_token_pointers))
-        atomic_store(&leg->loop->routing->has_token_pointers, true);
     if (pl_operation_has_token(op) && pl_token_route_follow(&leg->token, hashed_partition(leg), &op->reply)) {
         take_token_step(leg);
         return;

@@ -71,18 +71,3 @@ void pl_remote_operation_complete(const struct pl_forward *forward, const struct
     else
         pl_operation_fail(op, rc, &told);
 }
-
-int pl_remote_operation_check_search(struct pl_loop *loop, struct pl_operation *op)
-{
-    const struct pl_table *table;
-    struct pl_bytes name = pl_bytes_shortened(op->asked.walk.index_name, PL_TABLE_NAME_MAX);
-
-    if (op->asked.text == NULL || (pl_node_features(loop->options.node) & PL_FEATURE_RELEASE_7) != 0)
-        return 0;
-    table = pl_tables_find(pl_loop_tables(loop), op->asked.table_name);
-    if (table == NULL)
-        return PL_ENOTABLE;
-    if (table->text_index_count > 0)
-        return 0; /* a spare records no features */
-    return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s", (int)name.len, name.data);
-}

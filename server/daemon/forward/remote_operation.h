@@ -25,10 +25,4 @@ int pl_remote_operation_prepare(struct pl_forward *forward, struct pl_role *role
 void pl_remote_operation_complete(const struct pl_forward *forward, const struct pl_loop *loop,
                                   const struct pl_tables *tables, struct pl_operation *op);
 
-/**
- * A node of 0.6.0 cannot read a text search, so that is refused here unless this node knows that there is none. A database with such
- * a node has no text index. Returns 0, or the failure, with the reply's message.
- */
-int pl_remote_operation_check_search(struct pl_loop *loop, struct pl_operation *op);
-
 #endif

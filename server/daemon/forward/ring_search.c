@@ -25,7 +25,7 @@ struct ring_search {
     bool needs_plan;
     struct lane *lanes[LANES_MAX];
     uint32_t lane_count, pending;
-    struct pl_hit hits[PL_HITS_INTERNAL_MAX]; /* the best so far, sorted */
+    struct pl_hit hits[PL_HITS_MAX]; /* the best so far, sorted */
     uint32_t hit_count;
 
     /* Of a text search. */
@@ -73,9 +73,9 @@ static void add_hit(struct ring_search *search, const struct pl_hit *hit)
 
     while (position > 0 && pl_hit_compare(hit, &search->hits[position - 1]) < 0)
         position--;
-    if (position >= wanted || position == PL_HITS_INTERNAL_MAX)
+    if (position >= wanted || position == PL_HITS_MAX)
         return;
-    search->hit_count += search->hit_count < wanted && search->hit_count < PL_HITS_INTERNAL_MAX;
+    search->hit_count += search->hit_count < wanted && search->hit_count < PL_HITS_MAX;
     memmove(search->hits + position + 1, search->hits + position,
             (search->hit_count - 1 - position) * sizeof *hit);
     search->hits[position] = *hit;
@@ -234,9 +234,8 @@ bool pl_ring_search_run(struct pl_loop *loop, struct pl_operation *op, const str
 {
     struct ring_search *search = pl_arena_zalloc(&op->arena, 1, sizeof *search);
 
-    op->reply = (struct pl_reply){ 0 };
-    op->reply.rc = search == NULL ? PL_ENOMEM : pl_remote_operation_check_search(loop, op);
-    if (op->reply.rc != 0)
+    op->reply = (struct pl_reply){ .rc = search == NULL ? PL_ENOMEM : 0 };
+    if (search == NULL)
         return true;
     search->loop = loop;
     search->op = op;

@@ -373,18 +373,6 @@ void pl_request_count_on(struct pl_request *request)
 
 /* --- from line to reply --- */
 
-/* A leader of an older release closes the link for a verb that it does not know, but only refuses a wrong CALL. */
-static int write_as_call(struct pl_request *request, const char *words)
-{
-    struct pl_buf *text = &request->text;
-
-    pl_buf_append_bytes(text, request->line.tag);
-    pl_buf_append(text, " ", request->line.tag.len > 0);
-    pl_buf_append_bytes(text, pl_str(words));
-    pl_buf_append_bytes(text, request->line.rest);
-    return pl_buf_status(text);
-}
-
 static int admit_eval(struct pl_request *request)
 {
     unsigned setting = request->eval != NULL ? *request->eval : request->loop->options.settings.eval;
@@ -397,9 +385,7 @@ static int admit_eval(struct pl_request *request)
         return pl_operation_refuse(&request->op, PL_EDENIED,
                                    "EVAL is off, because other machines can connect without an access key: "
                                    "require keys, or start with --eval on");
-    if (request->loop->role == NULL || !is_verb(request, PL_VERB_EVAL))
-        return 0;
-    return write_as_call(request, "CALL EVAL");
+    return 0;
 }
 
 static bool run(struct pl_request *request)
@@ -418,15 +404,6 @@ static bool run(struct pl_request *request)
         return true;
     if (pl_operation_is_eval(&request->op) && (request->op.reply.rc = admit_eval(request)) != 0)
         return true;
-    if (request->op.asked.text != NULL && request->loop->role != NULL &&
-        (request->op.reply.rc = pl_remote_operation_check_search(request->loop, &request->op)) != 0)
-        return true;
-    if (request->op.name == PL_OP_SEARCH && request->loop->role != NULL &&
-        write_as_call(request, "CALL /SEARCH") != 0)
-        return pl_request_end(request, PL_ENOMEM);
-    if (request->op.name == PL_OP_UPGRADE && request->loop->role != NULL &&
-        write_as_call(request, "CALL /UPGRADE") != 0)
-        return pl_request_end(request, PL_ENOMEM);
     if (pl_call_wait_ms(&request->op) > 0 && !request->is_from_node) {
         if (!request->is_attempt)
             return pl_waiting_call_run(request);
@@ -551,15 +528,6 @@ static enum pl_forward_kind kind_of(const struct pl_request *request)
     return changes_cluster(request) ? PL_FORWARD_WRITE : PL_FORWARD_READ;
 }
 
-/* A leader of an older release would refuse a deadline in the line, but ignores it in the body. An attempt's `text` ends with its body. */
-static void move_end_to_body(const struct pl_request *request, struct pl_rpc_request *sent)
-{
-    size_t len = request->line.deadline_len + (request->is_attempt ? strlen(PL_WORKING_TIME_REQUEST) : 0);
-
-    sent->head.len -= len;
-    sent->body = pl_bytes(sent->head.data + sent->head.len, len);
-}
-
 void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue,
                         void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why))
 {
@@ -579,37 +547,19 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     if (request->op.name == PL_OP_REPLAY_DEAD_LETTERS)
         forward->is_unwanted = abandonment_of(request);
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
-    if (is_verb(request, PL_VERB_EVAL) || is_verb(request, PL_VERB_SEARCH) ||
-        is_verb(request, PL_VERB_UPGRADE) || request->is_attempt)
+    if (request->is_attempt) {
         forward->request.head = pl_buf_view(&request->text);
-    if (is_verb(request, PL_VERB_RELOAD))
+        forward->request.body = pl_str(PL_WORKING_TIME_REQUEST);
+    } else if (is_verb(request, PL_VERB_RELOAD)) {
         forward->request.body = pl_buf_view(&request->answer);
-    else
-        move_end_to_body(request, &forward->request);
+    }
     pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);
-}
-
-/* A leader of an older release answers that it has no such procedure. */
-static int explain_refused_upgrade(struct pl_request *request)
-{
-    static const char refusal[] = "procedure named /UPGRADE";
-    struct pl_bytes reply = pl_buf_view(&request->reply);
-    struct pl_reason why;
-
-    if (memmem(reply.data, reply.len, refusal, strlen(refusal)) == NULL)
-        return 0;
-    pl_reason_set(&why, PL_EINVALID, "the leader runs an older release: upgrade all nodes first");
-    pl_buf_clear(&request->reply);
-    pl_line_write_error(&request->reply, request->line.tag, PL_EINVALID, &why);
-    return pl_buf_status(&request->reply);
 }
 
 int pl_request_complete_forward(struct pl_request *request)
 {
     struct pl_buf encoded = request->reply;
 
-    if (is_verb(request, PL_VERB_UPGRADE) && !request->is_rpc)
-        return explain_refused_upgrade(request);
     if (is_verb(request, PL_VERB_TABLES) && request->authenticated != NULL) {
         pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->key);
         return pl_buf_status(&request->reply);

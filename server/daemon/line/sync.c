@@ -22,9 +22,6 @@ static void answered(struct pl_forward *forward, int rc, const struct pl_reason 
 
     if (rc != 0)
         pl_operation_fail(&request->op, rc, why);
-    else if (forward->outcome != PL_OUTCOME_ALTERED)
-        request->op.reply.rc =
-            pl_operation_refuse(&request->op, PL_EINVALID, "the leader runs an older release");
     else
         write_answer(request);
     request->done(request);

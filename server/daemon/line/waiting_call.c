@@ -270,7 +270,6 @@ static bool forward_if_refused(struct pl_request *attempt)
     pl_buf_append_bytes(&attempt->text, attempt->line.tag);
     pl_buf_append(&attempt->text, " ", attempt->line.tag.len > 0);
     pl_request_write_attempt(attempt, &attempt->text);
-    pl_buf_append_bytes(&attempt->text, pl_str(PL_WORKING_TIME_REQUEST));
     pl_buf_append_bytes(&attempt->text, pl_request_deadline_clause(attempt));
     attempt->op.reply = (struct pl_reply){ .rc = pl_buf_status(&attempt->text) };
     if (attempt->op.reply.rc != 0)

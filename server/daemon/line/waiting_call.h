@@ -23,7 +23,7 @@ void pl_waiting_calls_check_keys(struct pl_loop *loop);
 
 /* --- at the node that runs an attempt --- */
 
-/** An attempt that is forwarded as a line asks for its working time with this body, which older releases ignore. */
+/** An attempt that is forwarded as a line asks for its working time with this body. */
 #define PL_WORKING_TIME_REQUEST "TIME"
 
 /** Give a CALL that has just come back from a router its working time (model/call_wait.h), if it was allowed to wait. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/gate.h"
 
+#include "base/oldest_peer.h"
 #include "base/text.h"
 #include "daemon/membership/health.h"
 #include "model/matched_words.h"
@@ -47,18 +48,36 @@ static enum pl_exclusion judge(const struct pl_roster *roster, const struct pl_h
     return pl_roster_judge(roster, hello->node, hello->run, hello->start_entry);
 }
 
-/* This comes before any vote: so a forgetful node gives none, and a new leader knows the clocks of those that have elected it. */
-int pl_gate_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why)
+/*
+ * This release takes the oldest peer's feature for granted. A node of that release does not, and its cluster may even have older
+ * nodes. Once all nodes run this release, the first leader enables the feature with the base.
+ */
+static int check_features(struct pl_node_standing own, const struct pl_hello *hello, struct pl_reason *why)
 {
-    const char *unsupported = pl_gate_find_unsupported(hello, last_standing(neighbours).features);
-    struct pl_roster_node *node;
-    enum pl_exclusion exclusion;
+    const char *unsupported = pl_gate_find_unsupported(hello, own.features);
 
     if (unsupported != NULL)
         return pl_reason_set(
             why, PL_EFORMAT,
             "the cluster uses the feature %s, which node %s does not have: upgrade that node", unsupported,
             hello->name);
+    if (own.has_outdated_data && (hello->features & PL_FEATURE_NEWEST) == 0)
+        return pl_reason_set(why, PL_EFORMAT,
+                             "node %s runs %s, and the database lacks the feature %s: put that release back "
+                             "on all nodes, and run its perilune upgrade first",
+                             hello->name, hello->release, pl_feature_word(PL_OLDEST_PEER_FEATURE));
+    return 0;
+}
+
+/* This comes before any vote: so a forgetful node gives none, and a new leader knows the clocks of those that have elected it. */
+int pl_gate_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why)
+{
+    int rc = check_features(last_standing(neighbours), hello, why);
+    struct pl_roster_node *node;
+    enum pl_exclusion exclusion;
+
+    if (rc != 0)
+        return rc;
     pthread_mutex_lock(&neighbours->lock);
     exclusion = judge(&neighbours->roster, hello);
     node = exclusion == PL_NOT_EXCLUDED ? pl_roster_find_or_add(&neighbours->roster, hello->node) : NULL;

@@ -12,8 +12,7 @@ enum {
     LACKS_MODULES = 4,
     DAMAGED = 8,
     WANTS_ONE_VOTER = 16,
-    HAS_RING = 64,
-    ALWAYS_SET = 32 | 128 /* without them, 0.6.0 reads no view and sends no roll calls */
+    HAS_RING = 64, /* 0.7.0 also sets 32 and 128 */
 };
 enum {
     HAS_REPLICA = 1,
@@ -75,8 +74,7 @@ void pl_status_encode(const struct pl_status *status, const struct pl_marks *mar
 
     head[0] = (char)((status->whole ? WHOLE : 0) | (status->full ? FULL : 0) |
                      (status->lacks_modules ? LACKS_MODULES : 0) | (status->damaged ? DAMAGED : 0) |
-                     (status->wants_one_voter ? WANTS_ONE_VOTER : 0) | (status->has_ring ? HAS_RING : 0) |
-                     ALWAYS_SET);
+                     (status->wants_one_voter ? WANTS_ONE_VOTER : 0) | (status->has_ring ? HAS_RING : 0));
     head[1] = (char)status->copying.percent;
     head[2] = (char)marks->count;
     pl_put_le64(head + 3, (uint64_t)status->wall_ms);

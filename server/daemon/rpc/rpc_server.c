@@ -349,7 +349,7 @@ static int hear_open(struct pl_rpc_server *c, struct pl_bytes payload, struct pl
     c->open = open;
     if (open.origin != PL_RPC_NO_ORIGIN)
         close_replaced(c);
-    say(c, PL_FRAME_OPEN, pl_str(PL_RPC_TAKES_NAMED));
+    say(c, PL_FRAME_OPEN, pl_str(""));
     return 0;
 }
 

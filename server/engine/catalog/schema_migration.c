@@ -143,14 +143,9 @@ int pl_schema_check_overlap(const struct pl_table *current, const struct pl_tabl
     return 0;
 }
 
-/* Nodes of 0.6.0 fill the index at once while the catalog lacks the feature, and all groups must agree. */
-uint32_t pl_schema_due_fill_id(const struct pl_catalog *catalog, const struct pl_table *table,
-                               const struct pl_index *index)
+uint32_t pl_schema_due_fill_id(const struct pl_table *table, const struct pl_index *index)
 {
-    bool waits = (catalog->features & PL_FEATURE_LIVE_MIGRATIONS) != 0 &&
-                 pl_schema_index_follows_migration(table, index);
-
-    return waits ? 0 : pl_index_fill_id(index);
+    return pl_schema_index_follows_migration(table, index) ? 0 : pl_index_fill_id(index);
 }
 
 static int check_listed(const struct pl_table *current, const struct pl_table *table, struct pl_reason *why)

@@ -39,9 +39,8 @@ bool pl_schema_index_follows_migration(const struct pl_table *table, const struc
 int pl_schema_check_overlap(const struct pl_table *current, const struct pl_table *table,
                             struct pl_reason *why);
 
-/** pl_index_fill_id(), but 0 while the index waits for a migration. All groups must agree on that, so it needs a feature. */
-uint32_t pl_schema_due_fill_id(const struct pl_catalog *catalog, const struct pl_table *table,
-                               const struct pl_index *index);
+/** pl_index_fill_id(), but 0 while the index waits for a migration. */
+uint32_t pl_schema_due_fill_id(const struct pl_table *table, const struct pl_index *index);
 
 /** A dropped table's backup keeps the progress of its unfinished migrations. Their `ended_ms` is then the time of the drop. */
 void pl_schema_suspend_migrations(struct pl_table *backup, int64_t now_ms);

@@ -14,7 +14,7 @@ static int check_name(const struct pl_catalog *catalog, const struct pl_table *t
         return 0;
     if (table->stream_id != 0 || memmem(table->name.data, table->name.len, PL_CATALOG_INCOMPLETE,
                                         strlen(PL_CATALOG_INCOMPLETE)) == NULL)
-        return pl_operation_refuse(op, PL_EINVALID, "table: " PL_WORDS_NO_RENAMING);
+        return pl_operation_refuse(op, PL_EINVALID, "table: a table cannot be renamed");
     if (pl_tables_find(catalog->tables, name) != NULL)
         return pl_operation_refuse(op, PL_EINUSE, "Table already exists: %.*s", (int)name.len, name.data);
     return 0;

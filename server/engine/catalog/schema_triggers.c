@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/catalog/schema_triggers.h"
 
-#include "base/feature.h"
-
 #include <stdlib.h>
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
@@ -18,28 +16,15 @@ static bool omits(const struct pl_table *definition, const struct pl_trigger *tr
     return true;
 }
 
-int pl_schema_check_omitted_triggers(pl_feature_set features, const struct pl_table *current,
-                                     const struct pl_table *definition, struct pl_reason *why)
+int pl_schema_check_omitted_triggers(const struct pl_table *current, const struct pl_table *definition,
+                                     struct pl_reason *why)
 {
-    bool has_feature = (features & PL_FEATURE_RELEASE_7) != 0;
-
-    if (definition->dropped_trigger_count > 0 && !has_feature)
-        return pl_reason_set(why, PL_EINVALID,
-                             "triggers.%.*s: \"drop\" needs an upgraded database: run perilune upgrade",
-                             NAME(definition->dropped_triggers[0]));
-    for (uint32_t i = 0; current != NULL && i < current->trigger_count; i++) {
+    if (current == NULL || definition->is_attached || definition->stream != PL_STREAM_OFF)
+        return 0;
+    for (uint32_t i = 0; i < current->trigger_count; i++) {
         struct pl_bytes name = current->triggers[i].name;
 
-        if (!omits(definition, &current->triggers[i]))
-            continue;
-        if (!has_feature)
-            return pl_reason_set(
-                why, PL_EINVALID,
-                "triggers: the table has the trigger %.*s, and only an upgraded database can keep its "
-                "records without it: put it back, with paused = true if it must not run, or run "
-                "perilune upgrade",
-                NAME(name));
-        if (!definition->is_attached && definition->stream == PL_STREAM_OFF)
+        if (omits(definition, &current->triggers[i]))
             return pl_reason_set(
                 why, PL_EINVALID,
                 "stream: the trigger %.*s would lose its records: keep the stream, or discard them "

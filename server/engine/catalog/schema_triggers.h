@@ -9,12 +9,9 @@
  * paused and with `is_omitted`, and with it its records and dead letters. It ends when the module says `name = "drop"`.
  */
 
-/**
- * PL_EINVALID: the definition omits or drops a trigger although the database's `features` lack PL_FEATURE_RELEASE_7, or it omits a trigger and its
- * stream. `current` is NULL for a new table.
- */
-int pl_schema_check_omitted_triggers(pl_feature_set features, const struct pl_table *current,
-                                     const struct pl_table *definition, struct pl_reason *why);
+/** PL_EINVALID: the definition omits a trigger and its stream. `current` is NULL for a new table. */
+int pl_schema_check_omitted_triggers(const struct pl_table *current, const struct pl_table *definition,
+                                     struct pl_reason *why);
 
 /**
  * Make `out` a shallow copy of `definition` that also has the omitted triggers. It borrows from both tables and from `arena`, and must

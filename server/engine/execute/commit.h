@@ -23,8 +23,6 @@ struct pl_commit {
     struct pl_dry_run *dry_run;
     struct pl_index_preview *preview; /* a DRY_RUN has this instead of `dry_run`: see index_preview.h */
     bool exceeds_limit; /* out: the writes are too large, or their hooks too slow, for one transaction */
-    bool
-        awaits_upgrade; /* out, with `exceeds_limit`: they would fit if the database had PL_FEATURE_RELEASE_7 */
     /*
      * A run that has the run lock to itself asks direct runs not to write the tables that it reads. Each of its dry runs names
      * them, and so does a commit without writes before a query. Its own commit names none, which ends the claim.

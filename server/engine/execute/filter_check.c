@@ -143,8 +143,6 @@ int pl_filter_check_ask(struct pl_read_context *context, const struct pl_operati
 
     if (op->asked.run.epochs.len == 0)
         return PL_EMOVED;
-    if (!pl_filter_check_accepts_questions(op))
-        return 0; /* it comes from a node of 0.6.0 */
     rc = append_item_key(context, op->plan.table, entry->item, questions);
     return rc != 0 ? rc
                    : append_question(context->snapshot, op, entry, pl_get_be16(item->key.data), questions);

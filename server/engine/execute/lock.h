@@ -58,7 +58,7 @@ static inline bool pl_priority_is_older(struct pl_priority a, struct pl_priority
 
 /* ---- lock keys ---- */
 
-/** The numbers are on disk. lock_table.h says which modes conflict. PL_LOCK_ADD needs PL_FEATURE_SHARED_LOCKS. */
+/** The numbers are on disk. lock_table.h says which modes conflict. */
 enum pl_lock_mode { PL_LOCK_READ, PL_LOCK_RESERVE, PL_LOCK_WRITE, PL_LOCK_ADD };
 
 /** Equal hashes of different keys only make a request wait in vain. */

@@ -29,9 +29,7 @@ int pl_prepare_search_request(struct pl_operation *op)
     if (op->asked.walk.index_name.len == 0)
         return pl_operation_refuse(op, PL_EINVALID, "a search needs a %s index: name it as table/index",
                                    op->asked.text != NULL ? "text" : "vector");
-    if (op->asked.walk.limit > (op->asked.walk.page_bytes > 0 && op->asked.text == NULL
-                                    ? (uint32_t)PL_HITS_INTERNAL_MAX
-                                    : PL_HITS_MAX))
+    if (op->asked.walk.limit > PL_HITS_MAX)
         return pl_operation_refuse(
             op, PL_EINVALID,
             "Provided %s value '%u' is out of valid range. The value must be between 1 and %d inclusive",

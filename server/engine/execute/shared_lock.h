@@ -30,7 +30,7 @@ bool pl_write_commutes(const struct pl_operation *write, const struct pl_table *
 
 /**
  * Set `plan.shares_lock` in each write of a prepared operation, and return how many have it. The choice holds until the next
- * change is appended. A write whose item cannot be read does not share. The group must have PL_FEATURE_SHARED_LOCKS.
+ * change is appended. A write whose item cannot be read does not share.
  */
 uint32_t pl_shared_lock_choose(const struct pl_write_view *view, const struct pl_lock_table *locks,
                                const struct pl_tables *tables, struct pl_operation *op);

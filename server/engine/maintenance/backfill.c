@@ -45,7 +45,7 @@ static uint32_t find_fill_id(const struct pl_table *table, const struct pl_write
                              const struct pl_finished *finished)
 {
     for (uint32_t i = 0; i < table->index_count; i++) {
-        uint32_t id = pl_schema_due_fill_id(writer->catalog, table, &table->indexes[i]);
+        uint32_t id = pl_schema_due_fill_id(table, &table->indexes[i]);
 
         if (id != 0 && can_fill(table, &table->indexes[i], writer->script) &&
             !pl_finished_has(finished, id, true))

@@ -34,10 +34,10 @@ bool pl_finished_has(const struct pl_finished *finished, uint32_t id, bool is_ba
 enum { OTHER_FILLS = 3 };
 
 /* The table's indexes, and after them its expiries, its versions and its restore. 0: that one needs no backfill. */
-static uint32_t fill_id_at(const struct pl_catalog *catalog, const struct pl_table *table, uint32_t i)
+static uint32_t fill_id_at(const struct pl_table *table, uint32_t i)
 {
     if (i < table->index_count)
-        return pl_schema_due_fill_id(catalog, table, &table->indexes[i]);
+        return pl_schema_due_fill_id(table, &table->indexes[i]);
     if (i == table->index_count)
         return table->expiry_filling ? table->expiry_id : 0;
     if (i == table->index_count + 1)
@@ -54,7 +54,7 @@ uint32_t pl_finished_count_missing(const struct pl_finished *finished, const str
         count += !pl_finished_has(finished, catalog->garbage[i].id, false);
     for (uint32_t t = 0; (table = pl_tables_stored_at(catalog->tables, t)) != NULL; t++)
         for (uint32_t i = 0; i < table->index_count + OTHER_FILLS; i++) {
-            uint32_t id = fill_id_at(catalog, table, i);
+            uint32_t id = fill_id_at(table, i);
 
             count += id != 0 && !pl_finished_has(finished, id, true);
         }
@@ -67,7 +67,7 @@ static int activate(struct pl_catalog *catalog, uint32_t id, struct pl_buf *chan
 
     for (uint32_t t = 0; (table = pl_tables_stored_at(catalog->tables, t)) != NULL; t++)
         for (uint32_t i = 0; i < table->index_count + OTHER_FILLS; i++)
-            if (fill_id_at(catalog, table, i) == id)
+            if (fill_id_at(table, i) == id)
                 return pl_schema_activate(catalog, table, id, change);
     return 0;
 }

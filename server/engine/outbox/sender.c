@@ -144,13 +144,11 @@ static uint64_t acknowledged(void *state, struct pl_outbox_pair pair)
     return queue != NULL ? queue->acknowledged : 0;
 }
 
-struct pl_outbox_routes pl_outbox_routes(struct pl_outbox *outbox, const uint32_t *epochs,
-                                         pl_feature_set features)
+struct pl_outbox_routes pl_outbox_routes(struct pl_outbox *outbox, const uint32_t *epochs)
 {
-    return (struct pl_outbox_routes){ .epochs = epochs,
-                                      .queued_bytes = outbox->queued_bytes,
-                                      .acknowledged = features & PL_FEATURE_RELEASE_7 ? acknowledged : NULL,
-                                      .state = outbox };
+    return (struct pl_outbox_routes){
+        .epochs = epochs, .queued_bytes = outbox->queued_bytes, .acknowledged = acknowledged, .state = outbox
+    };
 }
 
 static void activate(struct pl_outbox *outbox, struct queue *queue)

@@ -24,9 +24,8 @@ struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_co
 /** Waiters are called with a NULL turn. NULL is allowed. */
 void pl_outbox_free(struct pl_outbox *outbox);
 
-/** For evaluations in a database with these `features`. The result is good as long as the outbox and `epochs`. */
-struct pl_outbox_routes pl_outbox_routes(struct pl_outbox *outbox, const uint32_t *epochs,
-                                         pl_feature_set features);
+/** For evaluations. The result is good as long as the outbox and `epochs`. */
+struct pl_outbox_routes pl_outbox_routes(struct pl_outbox *outbox, const uint32_t *epochs);
 
 /** The group owns this partition from now on, and all its records are applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_outbox_load(struct pl_outbox *outbox, const struct pl_leader_turn *turn, uint16_t partition);

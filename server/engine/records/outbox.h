@@ -18,7 +18,7 @@
  *
  * Keys are big-endian, and values little-endian. A queue holds the numbers after `removed`, up to `drawn`.
  *
- * Two groups have 2,048 queues, so a record has usually arrived before its queue gets the next. With PL_FEATURE_RELEASE_7, a queue's
+ * Two groups have 2,048 queues, so a record has usually arrived before its queue gets the next. A queue's
  * only record is therefore part of its head, and the next one replaces it. That changes one key, and neither adds nor deletes one.
  */
 enum {
@@ -35,7 +35,7 @@ struct pl_outbox_routes {
     const uint32_t *epochs;       /* as in ownership.h */
     const uint64_t *queued_bytes; /* for that target. NULL: not known */
 
-    /** The last number that the target is known to have applied. NULL: no record may become part of a head. */
+    /** The last number that the target is known to have applied. */
     uint64_t (*acknowledged)(void *state, struct pl_outbox_pair pair);
     void *state;
 };

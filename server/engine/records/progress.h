@@ -75,9 +75,7 @@ struct pl_progress_update {
     bool needs_letters;      /* the effects replace or delete dead letters, which must still be there */
     bool
         needs_retry; /* the first effect deletes a retry (engine/execute/retry.h), which must still be there */
-    bool
-        tracks_letters; /* the effects store tracked dead letters. PL_EINVALID without PL_FEATURE_RELEASE_7 */
-    bool only_deletes;  /* so the effects need no disk space */
+    bool only_deletes;          /* so the effects need no disk space */
     struct pl_bytes needed_key; /* of a record that must still be there; empty: none */
 };
 

@@ -228,17 +228,14 @@ static bool take_page(struct arrival *arrival, struct page *out)
     if (!pl_message_take_object(&arrival->pages, &page))
         return false;
     attached = pl_message_number(&page, "attached", rest.len);
-    *out = (struct page){ .rows = pl_message_binary(&page, "rows"),
+    *out = (struct page){ .rows = pl_bytes(rest.data, attached),
                           .mark = pl_message_binary(&page, "mark"),
                           .to = pl_message_number(&page, "to", UINT64_MAX - 1),
                           .clock_floor_us = pl_message_number(&page, "clock_floor_us", PL_TIME_US_MAX),
                           .is_caught_up = pl_message_flag(&page, "caught_up") };
-    if (attached > 0) {
-        out->rows = pl_bytes(rest.data, attached);
+    if (attached > 0)
         arrival->attachment = pl_bytes(rest.data + attached, rest.len - attached);
-    }
-    return !page.is_malformed && pl_message_has(&page, "to") &&
-           pl_message_has(&page, "rows") != pl_message_has(&page, "attached");
+    return !page.is_malformed && pl_message_has(&page, "to") && pl_message_has(&page, "attached");
 }
 
 /* The engine checks the rows. `last` has the position that the pull asked for. */

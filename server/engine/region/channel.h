@@ -17,8 +17,6 @@
  *     active   it has a long poll of its own, whose reply is small. The source withholds a larger page, and the channel is behind
  *     idle     a poll was in vain, so it shares one with the other idle channels of its source (news.h)
  *
- * A source of 0.6.0 withholds nothing and has no NEWS, so its channels are never idle.
- *
  * After any failure the channel forgets all that is under way, pauses, and loads its position again.
  */
 

@@ -13,8 +13,7 @@
  *      "withheld":..}
  *
  * The rows of all pages are the reply's attachment (attachment.h), of which each page has the next "attached" bytes. A page that
- * exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. 0.6.0 knows neither "slack" nor "attach",
- * and its pages have "rows":{"$binary":".."}.
+ * exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. Only 0.7.0 reads "attach".
  * model/version.h describes the rows, model/region_request.h the marks, and identity.h the token.
  */
 enum { PL_REGION_PULL_BYTES_MAX = 4 << 20 }; /* of "bytes" */

@@ -11,7 +11,6 @@
  *     "seen"     the "tables" that it has last got from the asker's address, which changes when a copy takes that address
  *
  * While neither they nor the asker's own tables change, a table that is active on both sides has a SYNC only every two minutes.
- * A region of 0.6.0 sends no digests, so its link is never quiet.
  */
 
 /** Append the digests to the reply. */

@@ -103,7 +103,7 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
     const struct pl_table *definition = pl_table_script_definition(module);
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
     struct pl_reason problem;
-    int rc = pl_schema_check_omitted_triggers(pl_shard_features(shard), current, definition, &problem);
+    int rc = pl_schema_check_omitted_triggers(current, definition, &problem);
 
     if (rc != 0)
         return locate(module, "triggers", rc, &problem, why);
@@ -215,15 +215,6 @@ static int check_takeover(struct pl_shard *shard, const struct pl_table_script *
     return rc;
 }
 
-/* 0.6.0 does not load a module that lists a migration without its function. */
-static pl_feature_set features_of_finished_migrations(const struct pl_table *definition)
-{
-    for (uint32_t i = 0; i < definition->migration_count; i++)
-        if (definition->migrations[i].code_hash == 0)
-            return PL_FEATURE_RELEASE_7;
-    return 0;
-}
-
 static int define_tables(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
                          struct pl_catalog *next, struct pl_buf *change, struct pl_reason *why)
 {
@@ -243,7 +234,6 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
             rc = pl_code_hash_follow_edit(shard, module, next, change);
         if (rc == 0 && !definition->is_attached)
             rc = check_takeover(shard, module, pl_tables_find(next->tables, definition->name), why);
-        next->features |= features_of_finished_migrations(definition);
     }
     if (rc == 0 && pl_shard_check_space(shard) == 0)
         rc = pl_upgrade_renew_terms(script, logger, pl_shard_catalog(shard)->next_id, next, change);

@@ -34,9 +34,6 @@ int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc = check_room(shard, op);
 
-    if (op->asked.progress_update->tracks_letters &&
-        (pl_shard_catalog(shard)->features & PL_FEATURE_RELEASE_7) == 0)
-        return PL_EINVALID;
     return rc != 0 ? rc
                    : pl_progress_update_check(op->asked.progress_update, op->plan.partition,
                                               pl_shard_catalog(shard)->tables, &shard->evaluator.view);

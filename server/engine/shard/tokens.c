@@ -32,11 +32,6 @@ static uint64_t stamp_ms(const struct pl_shard *shard, const struct pl_operation
     return deadline_ms > now_ms ? deadline_ms : now_ms;
 }
 
-static bool has_pointers(const struct pl_shard *shard)
-{
-    return (pl_shard_catalog(shard)->features & PL_FEATURE_RING_TRANSACTIONS) != 0;
-}
-
 static bool is_remembered(struct pl_shard *shard, const struct pl_token *record)
 {
     if (!record->known)
@@ -73,7 +68,7 @@ static void put_pointer(const struct pl_shard *shard, const struct pl_operation 
 /* A call that may run for minutes would be sent back again and again. */
 static bool accepts_proposals(const struct pl_shard *shard)
 {
-    return has_pointers(shard) && pl_shard_check_space(shard) == 0 &&
+    return pl_shard_check_space(shard) == 0 &&
            shard->options.settings.trigger_time_ms <= PL_TOKEN_COMMIT_MS / 2;
 }
 
@@ -150,13 +145,13 @@ int pl_shard_check_deadline(struct pl_shard *shard, struct pl_operation *op)
                                now_ms > deadline_ms ? "has passed" : "is more than 15 minutes ahead", now_ms);
 }
 
-/* From the reply the sender also learns that all nodes understand pointers. */
+/* A sender of 0.7.0 proposes no home until a reply has named one. */
 int pl_shard_put_token(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found,
                        struct pl_buf *change)
 {
     const struct pl_token_home *home = op->asked.token_home;
 
-    if (home != NULL || (shard->is_spread && has_pointers(shard)))
+    if (home != NULL || shard->is_spread)
         op->reply.token_home = (uint16_t)(1 + found->home);
     if (home != NULL && pl_timed_wait_passed(pl_shard_now_ns(shard), home->arrived_ns, PL_TOKEN_COMMIT_MS))
         return PL_EMOVED;

@@ -104,23 +104,6 @@ static struct pl_attempt_part *add_share(struct pl_attempt *attempt, const struc
     return append_share(attempt, rpcs, turn, partition);
 }
 
-/* A leader of 0.6.0 would drop a longer prepare as malformed. Only a function has so many writes. */
-static int check_part_sizes(const struct pl_attempt *attempt, uint16_t own_group,
-                            const struct pl_leader_turn *turn, struct pl_operation *op)
-{
-    for (uint32_t i = 0; i < attempt->part_count; i++) {
-        if (attempt->parts[i].child_count <= PL_TRANSACTION_CHILDREN_MAX ||
-            attempt->parts[i].group == own_group ||
-            (turn->writer.catalog->features & PL_FEATURE_RELEASE_7) != 0)
-            continue;
-        op->plan.commit->exceeds_limit = op->plan.commit->awaits_upgrade = true;
-        return pl_operation_refuse(op, PL_ELIMIT,
-                                   "a transaction can make at most 100 writes in another group until the "
-                                   "database is upgraded: run perilune upgrade");
-    }
-    return 0;
-}
-
 bool pl_attempt_writes(const struct pl_attempt *attempt, const struct pl_operation *op, bool only_stored)
 {
     for (uint32_t i = 0; i < child_count(attempt, op); i++) {
@@ -189,14 +172,13 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
         op->children[i].reply = (struct pl_reply){ 0 };
     if (pl_is_single_write(op))
         op->reply = (struct pl_reply){ 0 };
-    if ((turn->writer.catalog->features & PL_FEATURE_RING_TRANSACTIONS) != 0)
-        plan_validation(attempt, rpcs->group, op);
+    plan_validation(attempt, rpcs->group, op);
     op->reply.why = NULL;
     attempt->repeats = 0;
     attempt->catalog_version = turn->writer.catalog->tables->catalog_version;
     attempt->failure = 0;
     attempt->out_of_time = false;
-    return check_part_sizes(attempt, rpcs->group, turn, op);
+    return 0;
 }
 
 static int make_room(struct pl_attempt *attempt, size_t more)
@@ -250,6 +232,7 @@ static int copy_part(const struct pl_attempt *attempt, uint32_t part, const stru
 {
     pl_operation_init(out, op->name == PL_OP_TRANSACT_GET ? PL_OP_TRANSACT_GET : PL_OP_TRANSACT_WRITE);
     out->asked.report = PL_CAPACITY_INDEXES;
+    /* Without this mark, 0.7.0 drops a longer prepare as malformed. */
     out->features = attempt->parts[part].child_count > PL_TRANSACTION_CHILDREN_MAX ? PL_FEATURE_RELEASE_7 : 0;
     out->children = malloc((1 + attempt->parts[part].child_count) * sizeof *out->children);
     for (uint32_t i = 0; out->children != NULL && i < child_count(attempt, op); i++)

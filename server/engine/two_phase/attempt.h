@@ -65,10 +65,7 @@ enum { PL_ATTEMPT_DOUBT_REPEATS = 8 };
 
 void pl_attempt_deinit(struct pl_attempt *attempt);
 
-/**
- * Find the operation's shares and their groups, and forget earlier answers. PL_ENOMEM. PL_ELIMIT: another group has over 100 of
- * its writes, and the database lacks PL_FEATURE_RELEASE_7.
- */
+/** Find the operation's shares and their groups, and forget earlier answers. PL_ENOMEM. */
 int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
                     const struct pl_leader_turn *turn, struct pl_operation *op);
 

@@ -16,7 +16,7 @@
  * If the writes change claims (engine/execute/claims.h), a second round of PREPARE locks those before the commit. A single write
  * may become a transaction for that.
  *
- * The own group is a participant too (participant.h). With PL_FEATURE_RING_TRANSACTIONS it keeps its locks in memory, and its
+ * The own group is a participant too (participant.h). It keeps its locks in memory, and its
  * writes are in the change that commits. If other groups are only read, there is then no COMMIT record.
  *
  * An abort writes nothing here: a lock that belongs to no

@@ -26,7 +26,7 @@ enum pl_prepare_purpose {
     PL_PREPARE_TRANSACTION, /* of a client */
     PL_PREPARE_FUNCTION,    /* the commit of a function transaction */
     PL_PREPARE_RESERVATION, /* of a read set */
-    PL_PREPARE_CLAIMS,      /* the second round (engine/execute/claims.h). It needs PL_FEATURE_RELEASE_7 */
+    PL_PREPARE_CLAIMS,      /* the second round (engine/execute/claims.h) */
 };
 
 struct pl_prepare_message {
@@ -37,9 +37,8 @@ struct pl_prepare_message {
     uint64_t catalog_version;
     enum pl_prepare_purpose purpose;
     bool holds_nothing;
-    bool
-        only_validates; /* wait for write locks and evaluate, but take no locks. It needs PL_FEATURE_RING_TRANSACTIONS */
-    bool is_single; /* its only child is a write outside a transaction. It needs PL_FEATURE_RELEASE_7 */
+    bool only_validates;     /* wait for write locks and evaluate, but take no locks */
+    bool is_single;          /* its only child is a write outside a transaction */
     struct pl_commit commit; /* only the read set and its seed */
     struct pl_operation op;  /* a TRANSACT_GET or TRANSACT_WRITE of the participant's children */
     struct pl_bytes claims;  /* of the second round, whose `op` has no children */

@@ -87,16 +87,9 @@ struct pl_holds *pl_participant_holds(struct pl_participant *participant)
 
 /* ---- shared locks ------------------------------------------------------------------------------------- */
 
-static bool has_shared_locks(const struct pl_leader_turn *turn)
-{
-    return (turn->writer.catalog->features & PL_FEATURE_SHARED_LOCKS) != 0;
-}
-
 static uint32_t choose_shared(const struct pl_participant *participant, const struct pl_leader_turn *turn,
                               struct pl_operation *op)
 {
-    if (!has_shared_locks(turn))
-        return 0;
     return pl_shared_lock_choose(turn->writer.view, participant->options.locks, turn->writer.catalog->tables,
                                  op);
 }
@@ -105,7 +98,7 @@ static uint32_t choose_shared(const struct pl_participant *participant, const st
 static void add_reader(struct pl_participant *participant, const struct pl_leader_turn *turn,
                        const struct pl_operation *op, struct pl_lock_request **request)
 {
-    bool may_be_repeated = op->name == PL_OP_QUERY || (op->name == PL_OP_GET && has_shared_locks(turn));
+    bool may_be_repeated = op->name == PL_OP_QUERY || op->name == PL_OP_GET;
     struct reader *reader = may_be_repeated ? malloc(sizeof *reader) : NULL;
 
     if (reader == NULL)
@@ -450,9 +443,7 @@ static bool may_lock_in_memory(const struct pl_participant *participant, const s
     size_t effects_len = has_writes ? participant->options.transact->change.len : 0;
 
     return prepare->attempt.group == participant->options.rpcs->group &&
-           prepare->attempt.term == turn->term &&
-           (turn->writer.catalog->features & PL_FEATURE_RING_TRANSACTIONS) != 0 &&
-           prepare->purpose != PL_PREPARE_RESERVATION &&
+           prepare->attempt.term == turn->term && prepare->purpose != PL_PREPARE_RESERVATION &&
            participant->intents.len + effects_len <= IN_MEMORY_BYTES_MAX;
 }
 

@@ -7,6 +7,7 @@
 
 /*
  * Releases up to 0.6.0 enabled each feature of the base (base/feature.h) at its first use, so their catalogs lack some.
+ * One of 0.7.0 may lack release-7.
  * Fixtures: tests/formats/releases/.
  */
 

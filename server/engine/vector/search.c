@@ -34,7 +34,7 @@ struct pl_search {
     uint32_t partition;
     struct pl_key position; /* where the next block begins */
 
-    double lows[PL_HITS_INTERNAL_MAX]; /* the best lower bounds of the first pass, the highest first */
+    double lows[PL_HITS_MAX]; /* the best lower bounds of the first pass, the highest first */
     struct pl_buf candidates; /* of struct candidate. While they are scored, the most promising is last */
     bool is_scoring;
     struct pl_best_hits best;

@@ -51,7 +51,7 @@ bool pl_hits_are_valid(struct pl_bytes hits)
 {
     struct pl_hit hit;
 
-    for (uint32_t count = 0; count < PL_HITS_INTERNAL_MAX && pl_hits_take(&hits, &hit); count++)
+    for (uint32_t count = 0; count < PL_HITS_MAX && pl_hits_take(&hits, &hit); count++)
         if (!isfinite(hit.score) || !isfinite(hit.rank) || pl_item_check(hit.item.bytes, &hit.item) != 0 ||
             (hit.snippets.bytes.len > 0 && pl_item_check(hit.snippets.bytes, &hit.snippets) != 0))
             return false;

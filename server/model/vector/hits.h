@@ -21,8 +21,6 @@ struct pl_hit {
 };
 
 enum { PL_HITS_DEFAULT = 10, PL_HITS_MAX = 100, PL_HITS_BYTES_MAX = 16 << 20 };
-/* The limit of a search that completes an earlier page, from which a transaction's writes have removed hits. It has `walk.page_bytes`, and only 0.6.0 sends it. */
-enum { PL_HITS_INTERNAL_MAX = 2 * PL_HITS_MAX };
 
 /** Negative if `a` comes first, and 0 for the same item with the same score. */
 int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b);
@@ -30,7 +28,7 @@ int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b);
 /** Step over the hit at the front of `*rest`. `out` has views of its bytes. False at the end. */
 bool pl_hits_take(struct pl_bytes *rest, struct pl_hit *out);
 
-/** For bytes from another node: are they at most PL_HITS_INTERNAL_MAX sound hits? */
+/** For bytes from another node: are they at most PL_HITS_MAX sound hits? */
 bool pl_hits_are_valid(struct pl_bytes hits);
 
 /** How many hits a SEARCH asks for. */

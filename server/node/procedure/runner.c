@@ -724,7 +724,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
     runner->options = *options;
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = runner->has_scan = false;
-    runner->has_unvalidated = runner->awaits_upgrade = false;
+    runner->has_unvalidated = false;
     runner->failure = 0;
     runner->features = 0;
     runner->slow_reads_ns = 0;
@@ -836,7 +836,6 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     if (op->reply.rc != 0)
         pl_reason_copy(why, op->reply.rc, op->reply.why);
     runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;
-    runner->awaits_upgrade = commit.awaits_upgrade;
     if (runner->options.history != NULL)
         *runner->options.history = commit.history;
     op->plan.commit = NULL;

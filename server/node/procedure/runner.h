@@ -56,7 +56,6 @@ struct pl_runner {
     struct pl_write_buffer buffer;
     struct pl_read_set reads;
     bool exceeds_limit;   /* the run or its commit failed only because it does not fit into a transaction */
-    bool awaits_upgrade;  /* it would fit after `perilune upgrade` (engine/execute/commit.h) */
     bool has_dry_run;     /* the run has made one */
     bool has_scan;        /* or a search */
     bool has_unvalidated; /* it has made a read that the commit does not validate */

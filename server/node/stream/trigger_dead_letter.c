@@ -85,7 +85,7 @@ int pl_trigger_overtake_letters(struct pl_trigger_context *context, const struct
 /* ---- storing ---------------------------------------------------------------------------------------- */
 
 static int store_letters(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                         const struct pl_trigger_lane *at, bool are_tracked, struct pl_reason *why)
+                         const struct pl_trigger_lane *at, struct pl_reason *why)
 {
     const struct pl_lane *lane = &at->lane;
     uint32_t end = pl_lane_end(lane);
@@ -99,14 +99,14 @@ static int store_letters(struct pl_trigger_context *context, const struct pl_tri
         struct pl_dead_letter letter = { .partition = at->partition,
                                          .sequence = lane->records[i].record.sequence,
                                          .attempts = lane->attempts,
-                                         .is_tracked = are_tracked,
+                                         .is_tracked = true,
                                          .failed_ms = pl_trigger_wall_ms(context),
                                          .error = pl_str(pl_lane_error(lane)),
                                          .record = lane->records[i].value };
 
         pl_dead_letter_put(&context->effects, source->trigger.id, &letter, &context->scratch);
         rc = pl_buf_status(&context->scratch); /* of this dead letter alone: the next one clears it */
-        if (rc == 0 && are_tracked && (rc = pl_trigger_name_letter(context, source, &letter, &fresh)) == 0)
+        if (rc == 0 && (rc = pl_trigger_name_letter(context, source, &letter, &fresh)) == 0)
             pl_fresh_letter_put(&context->effects, fresh);
         size_bytes += (int64_t)letter.record.len;
     }
@@ -114,7 +114,6 @@ static int store_letters(struct pl_trigger_context *context, const struct pl_tri
                     size_bytes);
     if (rc == 0)
         rc = pl_buf_status(&context->effects);
-    update.tracks_letters = are_tracked;
     return rc != 0 ? rc : pl_trigger_move_lane(context, at, update, why);
 }
 
@@ -125,10 +124,8 @@ void pl_trigger_step_dead_letters(struct pl_trigger_context *context, const stru
     uint32_t end = pl_lane_end(lane);
     uint64_t to = pl_lane_sequence(lane, end);
     struct pl_reason why = { .text = "" };
-    int rc = store_letters(context, source, at, true, &why);
+    int rc = store_letters(context, source, at, &why);
 
-    if (rc == PL_EINVALID) /* the database is not upgraded yet */
-        rc = store_letters(context, source, at, false, &why);
     at->may_have_fresh_letters = true;
     if (rc == PL_EINUSE || rc == PL_EUNSURE) {
         at->loaded = false;

@@ -100,8 +100,6 @@ static bool end_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, u
     did_not_fit = size > 1 && pl_trigger_run_did_not_fit(run, rc);
     if (did_not_fit)
         at->window_max = may_win_next_run(run, rc) ? at->window_max : size / 2;
-    else if (rc == PL_ELIMIT && run->context->runner.awaits_upgrade)
-        pl_trigger_pause(run->context, run->source, at, rc, why);
     else if (rc != 0)
         pl_trigger_fail(run->context, run->source, at, rc, named, why);
     else if (at->window_max == size)
@@ -172,7 +170,6 @@ void pl_trigger_finish_window(struct pl_trigger_context *context, const struct p
     else
         pl_reason_set(&why, rc, "%s", pl_reply_sentence(&commit->op.reply));
     context->runner.exceeds_limit = commit->commit.exceeds_limit;
-    context->runner.awaits_upgrade = commit->commit.awaits_upgrade;
     if (end_window(&run, at, size, rc, false, &why) && is_spread(context))
         pl_trigger_step_run(context, source, at);
 }

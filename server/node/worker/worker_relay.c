@@ -333,9 +333,6 @@ static int finish_read(struct pl_worker *worker, struct pl_operation *op, struct
     op->plan.read_set = read_set;
     if (op->reply.reads == NULL || !pl_read_set_merge(read_set, op->reply.reads))
         return pl_operation_refuse(op, PL_EIO, "another node's reply has no valid read set");
-    /* An older release stops recording after 1,000 fetched items. A complete set also counts the range. */
-    if (op->plan.walk.fetches_item && op->reply.reads->item_count <= op->reply.scanned)
-        return pl_operation_refuse(op, PL_ELIMIT, "a transaction can read at most 1000 items");
     return 0;
 }
 

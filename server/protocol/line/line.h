@@ -95,7 +95,7 @@ int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reaso
 
 /**
  * Cut a DEADLINE clause, with the space before it, off the end of `text`, and return its time. 0: there is none.
- * The clause always stands last, so that it is easy to keep from a server of an older release, which would refuse it.
+ * The clause always stands last, so that it is found without parsing the line.
  */
 uint64_t pl_line_cut_deadline(struct pl_bytes *text);
 

@@ -505,7 +505,7 @@ static int unexpected_clause(struct pl_line_parser *p, bool known)
     if (len == 0)
         return pl_line_expected(p, "nothing more");
     if (known)
-        return pl_reason_set(p->why, PL_ESYNTAX, "%s" PL_WORDS_LACKS_CLAUSE "%s. It takes: %s", p->verb->word,
+        return pl_reason_set(p->why, PL_ESYNTAX, "%s does not take %s. It takes: %s", p->verb->word,
                              pl_line_found(p->at, p->end, text), allowed);
     return pl_reason_set(p->why, PL_ESYNTAX, "%s expected one of %s, or the end of the line, found %s",
                          p->verb->word, allowed, pl_line_found(p->at, p->end, text));

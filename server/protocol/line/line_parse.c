@@ -75,7 +75,7 @@ static int unknown_verb(struct pl_bytes word, struct pl_reason *why)
     return pl_reason_set(why, PL_EUNKNOWN, "there is no verb %s: HELP lists them all", name);
 }
 
-/* Nodes forward these verbs as `CALL /SEARCH` and `CALL /UPGRADE`: see daemon/line/request.c. */
+/* Nodes of 0.7.0 forward these verbs as `CALL /SEARCH` and `CALL /UPGRADE`. */
 static const struct pl_verb *take_forwarded_verb(const char **at, const char *end)
 {
     const struct pl_verb *verb;
@@ -531,8 +531,6 @@ static int take_ring(struct pl_line_parser *p)
         return take_move(p);
     if (ring->action == PL_LINE_RING_GROUPS && !pl_line_take_keyword(p, "AUTO"))
         return take_number(p, "", 1, "AUTO, or a number of groups from 1 on", &ring->count);
-    if (ring->action == PL_LINE_RING_ON)
-        (void)pl_line_take_keyword(p, "EXPERIMENTAL"); /* older clients send this word */
     return 0;
 }
 

@@ -468,7 +468,7 @@ int pl_line_take_eval(struct pl_line_parser *p)
     return rc != 0 ? rc : take_arguments(p);
 }
 
-/* Nodes forward an EVAL as `CALL EVAL "source"`: see daemon/line/request.c. */
+/* Nodes of 0.7.0 forward an EVAL as `CALL EVAL "source"`. */
 int pl_line_take_call(struct pl_line_parser *p)
 {
     const char *name = p->at;

@@ -166,17 +166,10 @@ bool pl_verdict_lacks_majority(const cJSON *all)
     return tally.voters > 0 && tally.up * 2 <= tally.voters;
 }
 
-/* Older releases report no `problem`, only some of its causes. With several groups, a node may copy one while it votes in others. */
 static void add_problem(const cJSON *row, char *text, size_t size)
 {
-    const char *separator = text[0] == '\0' ? "" : "; ";
-    bool is_up = is(row, "state", "up") || is(row, "state", "draining");
-
     if (cJSON_HasObjectItem(row, "problem"))
-        append(text, size, "%s%s", separator, text_of(row, "problem"));
-    else if (groups_of(row) == NULL && votes_in(row, NULL) &&
-             (!is_up || cJSON_HasObjectItem(row, "full") || cJSON_HasObjectItem(row, "lacks_modules")))
-        append(text, size, "%s%s is not ready", separator, text_of(row, "node"));
+        append(text, size, "%s%s", text[0] == '\0' ? "" : "; ", text_of(row, "problem"));
 }
 
 static void describe_two_disks(const cJSON *all, const struct tally *tally, const char *problems, char *out,

@@ -9,7 +9,7 @@
  * bytes, which the leader reads with the parsers that it has for its own clients, or an RPC.
  *
  *     OPEN     term u64, origin u32, and group u16 unless it is 0. The node repeats it until the leader of that term answers with
- *              an OPEN. That has PL_RPC_TAKES_NAMED
+ *              an OPEN, whose payload is ignored
  *     REQUEST  protocol u8, table delay u32, then head, body, host, region and account, each behind its length as a varint.
  *              An operation ends with watermark u64 and tables digest u64
  *     REPLY    outcome u8, status u16, term u64, entry u64, then the reply's bytes. The frame has its request's number
@@ -29,9 +29,6 @@ struct pl_rpc_open {
 
 /** The origin of a link that replaces no other. */
 #define PL_RPC_NO_ORIGIN UINT32_MAX
-
-/** 0.6.0 sends PL_RPC_NAMED on a link only after it has got this. */
-#define PL_RPC_TAKES_NAMED "named"
 
 /** A node closes the link for a protocol that it does not know. So a new kind of request gets a name, and no number. */
 enum pl_rpc_protocol {

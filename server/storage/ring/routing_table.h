@@ -13,8 +13,7 @@
  */
 struct pl_routing_table {
     atomic_bool is_ring;
-    atomic_bool is_spread;          /* the ring has more than one group */
-    atomic_bool has_token_pointers; /* a reply has shown that the ring has PL_FEATURE_RING_TRANSACTIONS */
+    atomic_bool is_spread; /* the ring has more than one group */
     atomic_ullong
         crossings; /* counts this node's writes that may have reached other groups than the one that replied */
     atomic_ullong index_crossings; /* counts those instead that have changed only global indexes there */

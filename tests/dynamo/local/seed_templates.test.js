@@ -249,7 +249,7 @@ test("names the file and the line of a mistake, and bounds aliases and nesting",
     [`a0: &a0 ${"x".repeat(1000)}\n${laughs}${withName("abc", "      KeySchema: *a30")}`, /t.yml:\d+: Main: .*too many values/],
     ["- p: a", /t.yml defines no table in JSON, and is not named after one, such as TABLE.csv or TABLE.jsonl. In YAML/],
   ]) fails(78, message, "-inMemory", "--seed", folderWith({ "t.yml": text }));
-  fails(78, /line 7 of .*t.json: Main: Stage/, "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main: resource({ Ref: "Stage" }) } } }));
+  fails(78, /t.json:7: Main: Stage/, "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main: resource({ Ref: "Stage" }) } } }));
   fails(78, /Users.csv: .*day or month.*as in Name:S/, "-inMemory", "--seed", folderWith({ "t.json": request("Users"), "Users.csv": "p,since\na,01/02/2025\n" }));
   fails(78, /--seed-var expects NAME=VALUE/, "-inMemory", "--seed", folderWith({}), "--seed-var", "Stage");
 });

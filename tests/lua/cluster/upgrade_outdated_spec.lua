@@ -33,11 +33,7 @@ describe("a node of " .. OUTDATED .. " #long #direct", function()
     cluster.must 'PUT Things {"P":"before"}'
   end
 
-  lazy_setup(function()
-    local said, code = server.execute("tests/compatibility/build-release " .. OUTDATED)
-    assert(code == 0, said)
-    outdated = said:match "(%S+)\n$"
-  end)
+  lazy_setup(function() outdated = release.build(OUTDATED) end)
 
   before_each(function()
     programs = {}
@@ -88,5 +84,46 @@ describe("a node of " .. OUTDATED .. " #long #direct", function()
     cluster.lead "n3"
     cluster.wait_for_items("n3", 2)
     assert.is_true(cluster.ask("n3", "CHECK").ok)
+  end)
+
+  describe("has left a database that has not finished the upgrade to " .. PREVIOUS, function()
+    local function restart(name, program)
+      cluster.stop(name)
+      programs[name] = program
+      cluster.start(name)
+    end
+
+    before_each(function()
+      start_outdated_cluster()
+      for _, name in ipairs { "n1", "n2", "n3" } do
+        restart(name, os.getenv "PL_PREVIOUS")
+        cluster.wait_until_safe(name)
+      end
+    end)
+
+    it("so a member with this release refuses the others, until it has gone back and that is done", function()
+      cluster.stop "n3"
+      local peer = nodes.n3.peer
+      spawn("n3", server.program, "--peer " .. peer)
+      for _, name in ipairs { "n3", "n1" } do cluster.wait_for(name, "run its perilune upgrade first") end
+      nodes.n3:stop()
+      nodes.n3.down, nodes.n3.peer = true, peer
+      cluster.start "n3"
+      cluster.wait_until_safe "n3"
+      cluster.must "UPGRADE"
+      cluster.must 'PUT Things {"P":"after"}'
+      cluster.wait_for_items("n3", 2)
+      restart("n3", server.program)
+      cluster.lead "n3"
+      assert.is_true(cluster.ask("n3", "CHECK").ok)
+    end)
+
+    it("which gets that feature when all nodes start with this release", function()
+      for name in pairs(programs) do cluster.stop(name) end
+      programs = {}
+      for _, name in ipairs { "n1", "n2", "n3" } do cluster.start(name) end
+      cluster.must 'ALTER Things {"indexes":{"ByText":{"text":["P"]}}}'
+      cluster.wait_for_items("n2", 1)
+    end)
   end)
 end)

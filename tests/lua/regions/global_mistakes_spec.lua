@@ -219,7 +219,7 @@ describe("mistakes with global tables", function()
     for _, word in ipairs { "JOIN", "LEAVE" } do
       for _, half in ipairs { '"token":1', view } do
         says(ask("us", 'REGION %s Named {"from":"eu","to":"us","source":%s,%s,"drop":true}', word, source, half),
-          "the request of eu has no token or no incarnation: upgrade that region to 0.6.0 first")
+          "the request of eu has no token or no incarnation: upgrade that region to 0.7.0 first")
       end
     end
     must("us", 'PUT Named {"P":"second"}')
@@ -305,25 +305,31 @@ describe("mistakes with global tables", function()
 end)
 
 -- It passes requests on to a region, and damages the replies in the way that the file names.
--- It has the rows sent in Base64, as 0.6.0 does. HELLO has its own connection, so each is served by its own process.
+-- HELLO has its own connection, so each is served by its own process.
 local DAMAGING = [[
 if os.fork():
     continue
-import base64, re, threading
+import re, threading
 region = socket.create_connection(("127.0.0.1", %s))
 def pass_requests():
     for line in requests:
-        region.sendall(line.replace(b'"attach":true,', b''))
+        region.sendall(line)
     region.shutdown(socket.SHUT_RDWR)
-def change_rows(line, change):
-    return re.sub(rb'(?<=binary":")[^"]+', lambda m: base64.b64encode(change(base64.b64decode(m[0]))), line)
+def shorten_rows(line): # the page still takes all of the attachment
+    json, _, attachment = line[:-1].partition(b"\t")
+    last = 0
+    while last + attachment[last] - 31 < len(attachment):
+        last += attachment[last] - 31
+    shorter = bytes([attachment[last] - 1]) + attachment[last + 1:-1] if attachment[last] > 32 else b""
+    json = re.sub(rb'(?<="attached":)[1-9]\d*', lambda m: str(int(m[0]) - 1).encode(), json, 1)
+    return json + b"\t" + attachment[:last] + shorter + b"\n"
 threading.Thread(target=pass_requests, daemon=True).start()
 for line in region.makefile("rb"):
     damage = open("%s").read()
-    if re.search(rb'binary":"[^"]', line):
+    if re.search(rb'"attached":[1-9]', line):
         line = {"syntax": line.replace(b'"pages":[', b'"pages":'), "position": line.replace(b'"to":', b'"from":'),
-                "row": change_rows(line, lambda rows: rows[:-1]),
-                "key": change_rows(line, lambda rows: rows.replace(b"second", b"dnoces")),
+                "row": shorten_rows(line),
+                "key": line.replace(b"second", b"dnoces"),
                 "none": line}.get(damage, line.replace(b'"to":', b'"from":'))
     replies.write(line.replace(b'"partitions":16', b'"partitions":3') if damage == "list" else line)
 break]]

@@ -211,22 +211,3 @@ for _, groups in ipairs { 0, 3 } do
     end)
   end)
 end
-
-describe("a unique global index in a database from 0.6.0 #direct #upgrade", function()
-  it("waits for `perilune upgrade`", function()
-    if not os.getenv "PL_PREVIOUS" then return pending "it needs PL_PREVIOUS" end
-    local index = 'ALTER Users {"indexes":{"BySeat":{"partition_key":"Seat:N","unique":true}}}'
-    local _, nodes = ring.open("--voters", "1")
-    finally(ring.close)
-    ring.programs.n1 = os.getenv "PL_PREVIOUS"
-    ring.start_in_zones(1)
-    ring.must("n1", 'CREATE Users {"partition_key":"Id:N"}')
-    cluster.stop "n1"
-    ring.programs.n1 = nil
-    ring.start "n1"
-    ring.must("n1", 'PUT Users {"Id":1,"Seat":1}')
-    assert.matches("perilune upgrade", (nodes.n1:shell("-c", index)))
-    ring.wait_for_answer("n1", "upgrade", "")
-    ring.must("n1", index)
-  end)
-end)

@@ -6,7 +6,7 @@ local server = require "server"
 local workbench = require "workbench"
 
 local PREVIOUS = os.getenv "PL_PREVIOUS"
-local CLOSED, ALREADY, REFUSED = "The way back is closed", "already has all", "release-7"
+local CLOSED, ALREADY, REFUSED = "The way back is closed", "already has all", "release-8"
 local says = cluster.says
 
 if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
@@ -55,7 +55,7 @@ describe("one server's directory #long #direct", function()
     end
     assert(with_database(function(db) return db:get("Things", { Id = 5 }) end))
     at:run "$PL_PREVIOUS check old"
-    assert.are.same({ "release-7" }, with_database(function(db) return assert(db:upgrade()).enabled end))
+    assert.are.same({ "release-8" }, with_database(function(db) return assert(db:upgrade()).enabled end))
     assert.are.same({}, with_database(function(db) return assert(db:upgrade()).enabled end))
     at:fails("$PL_PREVIOUS check old", REFUSED)
   end)
@@ -111,13 +111,6 @@ for what, count in pairs { ["a cluster"] = 3, ["a ring"] = 6 } do
         assert.are.equal(1, code, said)
         says(said, "runs an older release")
       end
-
-      -- An old leader that closed the link would leave the writes of other clients without an outcome.
-      restart("n1", PREVIOUS)
-      cluster.lead "n1"
-      says(upgrade_at "n2", "the leader runs an older release")
-      assert.is_nil(server.execute(("cat %s/n1.log"):format(folder)):match "[^\n]*no request for the leader")
-      restart "n1"
       cluster.stop(last)
       cluster.wait_until("the command names the missing node", function()
         local said, code = upgrade_at "n1"

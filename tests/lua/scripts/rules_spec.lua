@@ -332,20 +332,6 @@ describe("the rules", function()
     assert.are.equal("00", japan.db:call("times")[1])
   end)
 
-  it("need the upgrade of an older database for on_failure = ANY #long #upgrade", function()
-    local previous, path = os.getenv "PL_PREVIOUS", scratch.directory() .. "/db"
-    if not previous then return pending "it needs PL_PREVIOUS" end
-    require("release").create_directory(previous, path)
-    local put = "function(db) db:put('Things', { Id = 'a' }, { " .. NEW .. ANY .. " }) end"
-    local db = scratch.open { path = path, log = "off", scripts = scratch.scripts {
-      ["a.lua"] = module(("procedures = { p = %s }, jobs = { j = { run = %s } }"):format(put, put)) } }
-    has("perilune upgrade", select(2, db:call "p"))
-    has("perilune upgrade", select(2, db:run_job "j"))
-    assert(db:upgrade())
-    assert(db:call "p")
-    assert(db:run_job "j")
-  end)
-
   it("fail a call whose result has an undeclared field, and it writes nothing", function()
     local db = open { ["a.lua"] = module [[procedures = { show = {
       result = { type = "L", of = { type = "M", fields = { Id = "S" } } },

@@ -18,6 +18,15 @@ function release.version_of(program)
   return (assert(said:match "^perilune (%S+)\n$", said))
 end
 
+--- The path of a release's server, which is built first if it is missing.
+---@param name string
+---@return string
+function release.build(name)
+  local said, code = server.execute("tests/compatibility/build-release " .. name)
+  assert(code == 0, said)
+  return said:match "(%S+)\n$"
+end
+
 --- Replace a data directory by an empty one of that program. A database that this release creates cannot go back.
 ---@param program string
 ---@param path string

@@ -774,13 +774,12 @@ static void route_all(void)
 
 static struct pl_routing_table routing;
 
-static void begin_with_feature(void)
+static void begin_with_routes(void)
 {
     begin();
     atomic_store(&routing.owners[0], 1 << 16);
     atomic_store(&routing.owners[1], 1 << 16 | 1);
     coordinator.rpcs.routing = participant.rpcs.routing = &routing;
-    coordinator.catalog.features = participant.catalog.features = PL_FEATURE_RING_TRANSACTIONS;
 }
 
 /* Each is an update of that group's item, or NULL for a check that the item does not exist. */
@@ -822,7 +821,7 @@ static bool stops_own_readers(void)
 
 static void another_group_validates_only_when_the_own_reads_are_applied(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     coordinator.is_stalled = true;
     coordinator.batch++;
     lock_pair(NULL, NULL);
@@ -841,7 +840,7 @@ static void own_items_are_written_with_the_commit_record_at_its_time(void)
 {
     struct pl_history_walk walk;
 
-    begin_with_feature();
+    begin_with_routes();
     begin_history();
     coordinator.evaluator.sequences = &sequences;
     items_of(&coordinator)->history =
@@ -858,7 +857,7 @@ static void own_items_are_written_with_the_commit_record_at_its_time(void)
 
 static void all_locks_last_until_a_commit_without_a_record_is_applied(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     lock_pair("ADD V 1", NULL);
     coordinator.is_stalled = true;
     rig_pass_ms(&participant, 1100);
@@ -873,7 +872,7 @@ static void all_locks_last_until_a_commit_without_a_record_is_applied(void)
 static void a_move_or_a_new_catalog_ends_an_attempt_with_own_locks(void)
 {
     for (int has_moved = 0; has_moved < 2; has_moved++) {
-        begin_with_feature();
+        begin_with_routes();
         lock_pair("ADD V 1", "ADD V 1");
         if (has_moved)
             pl_participant_drop(coordinator.participant, &coordinator.turn, 0);
@@ -888,7 +887,7 @@ static void a_move_or_a_new_catalog_ends_an_attempt_with_own_locks(void)
 
 static void a_reply_waits_for_the_index_entries_of_own_items(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     lock_pair(SET_G(HERE), "ADD V 1");
     route(&participant);
     coordinator.catalog.tables->catalog_version++; /* so the other group takes no entries */
@@ -902,7 +901,7 @@ static void a_reply_waits_for_the_index_entries_of_own_items(void)
 
 static void a_reader_validates_in_one_other_group_after_it_has_its_own_locks(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     begin_pair(NULL, NULL);
     CHECK(!route(&coordinator) &&
           pl_lock_table_holds(coordinator.locks, &transaction.children[0].plan.place));
@@ -913,7 +912,7 @@ static void a_reader_validates_in_one_other_group_after_it_has_its_own_locks(voi
 
 static void a_reader_of_two_other_groups_takes_locks(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     coordinator.epochs[0] = 0;
     atomic_store(&routing.owners[0], 1 << 16 | 2);
     begin_pair(NULL, NULL);
@@ -925,7 +924,7 @@ static void a_validation_with_own_locks_dies_at_an_older_writer(void)
 {
     struct pl_operation older;
 
-    begin_with_feature();
+    begin_with_routes();
     rig_begin(&coordinator, &older, HERE, "ADD V 1");
     route(&coordinator);
     carry(&participant, NULL);
@@ -935,17 +934,9 @@ static void a_validation_with_own_locks_dies_at_an_older_writer(void)
     pl_operation_deinit(&older);
 }
 
-static void without_the_feature_both_groups_store_a_readers_locks(void)
-{
-    begin_with_feature();
-    coordinator.catalog.features = participant.catalog.features = 0;
-    lock_pair(NULL, NULL);
-    CHECK(count(&coordinator, 0, PL_KIND_LOCK) == 1 && count(&participant, 1, PL_KIND_LOCK) == 1);
-}
-
 static void own_locks_end_with_their_term(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     lock_pair("ADD V 1", "ADD V 1");
     pl_coordinator_lose_lead(coordinator.coordinator);
     pl_participant_lose_lead(coordinator.participant);
@@ -959,7 +950,7 @@ static void an_own_read_keeps_a_younger_writer_away(void)
 {
     struct pl_operation younger;
 
-    begin_with_feature();
+    begin_with_routes();
     lock_pair(NULL, "ADD V 1");
     rig_begin(&coordinator, &younger, THERE, "ADD V 1");
     for (int i = 0; i < 4; i++)
@@ -972,7 +963,7 @@ static void an_own_read_keeps_a_younger_writer_away(void)
 
 static void an_own_item_whose_condition_fails_is_locked_until_all_reasons_are_known(void)
 {
-    begin_with_feature();
+    begin_with_routes();
     CHECK(rig_write(&coordinator, THERE, "ADD V 1") == 0 && write_item("ADD V 1") == 0);
     lock_pair(NULL, NULL);
     CHECK(coordinator.replies == 0 &&
@@ -1127,7 +1118,6 @@ int main(void)
     RUN(a_reader_validates_in_one_other_group_after_it_has_its_own_locks);
     RUN(a_reader_of_two_other_groups_takes_locks);
     RUN(a_validation_with_own_locks_dies_at_an_older_writer);
-    RUN(without_the_feature_both_groups_store_a_readers_locks);
     RUN(own_locks_end_with_their_term);
     RUN(an_own_read_keeps_a_younger_writer_away);
     RUN(an_own_item_whose_condition_fails_is_locked_until_all_reasons_are_known);

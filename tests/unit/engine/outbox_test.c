@@ -21,10 +21,17 @@ static void begin(void)
     rig_open(&source, 1);
 }
 
-static void begin_without_feature(void)
+static uint64_t nothing_acknowledged(void *state, struct pl_outbox_pair queue)
+{
+    (void)state, (void)queue;
+    return 0;
+}
+
+/* No record replaces the one before it, as if each were written before that one had arrived. */
+static void begin_with_overlapping_records(void)
 {
     begin();
-    source.routes = pl_outbox_routes(source.outbox, source.epochs, 0);
+    source.routes.acknowledged = nothing_acknowledged;
 }
 
 static void carry(struct rig *from, struct rig *to)
@@ -103,11 +110,11 @@ static void a_record_that_has_not_arrived_gets_its_own_key(void)
     CHECK(head().record.len > 0);
 }
 
-static void without_the_feature_one_change_removes_many_records(void)
+static void one_change_removes_many_overlapping_records(void)
 {
     uint64_t changes;
 
-    begin_without_feature();
+    begin_with_overlapping_records();
     write_every_10_ms(1900);
     CHECK(delivered() == 190 && head().removed == 0 && pl_outbox_stats(source.outbox).records == 0);
     CHECK(head().record.len == 0 && has_own_key(1));
@@ -127,7 +134,7 @@ static void all_records_go_soon_after_the_last_write(void)
 
 static void acknowledged_records_never_throttle_writes(void)
 {
-    begin_without_feature();
+    begin_with_overlapping_records();
     while (head().bytes < PL_OUTBOX_BYTES_MAX / 16) {
         write_item();
         exchange();
@@ -149,7 +156,7 @@ static void a_record_that_has_not_arrived_is_never_removed(void)
 
 static void a_new_leader_removes_the_kept_records_at_once_although_writes_go_on(void)
 {
-    begin_without_feature();
+    begin_with_overlapping_records();
     write_every_10_ms(100);
     pl_outbox_give_up(source.outbox, PL_OUTBOX_ALL);
     rig_pass_ms(&source, 0);
@@ -177,7 +184,7 @@ int main(void)
 {
     RUN(a_record_replaces_one_that_has_arrived);
     RUN(a_record_that_has_not_arrived_gets_its_own_key);
-    RUN(without_the_feature_one_change_removes_many_records);
+    RUN(one_change_removes_many_overlapping_records);
     RUN(all_records_go_soon_after_the_last_write);
     RUN(acknowledged_records_never_throttle_writes);
     RUN(a_record_that_has_not_arrived_is_never_removed);

@@ -647,7 +647,6 @@ static void a_trigger_that_is_gone_leaves_no_count_of_letters(void)
     uint32_t id;
 
     start(&r);
-    CHECK(pl_datadir_add_features(r.dir, PL_FEATURE_RELEASE_7, &r.why) == 0);
     load(&r, with);
     take_tables(&r);
     id = r.tables->tables[0]->triggers[0].id;

@@ -31,7 +31,6 @@ static void begin(void)
     end();
     rig_open(&coordinator, 0);
     rig_open(&participant, 1);
-    participant.catalog.features = PL_FEATURE_SHARED_LOCKS;
 }
 
 static void carry(struct rig *from, struct rig *to)
@@ -472,23 +471,6 @@ static void waiters_do_not_share_an_item_that_has_lost_its_room(void)
     CHECK(stats().shared_adds == 0 && coordinator.replies == 3);
 }
 
-/* ---- the feature -------------------------------------------------------------------------------------- */
-
-static void without_the_feature_additions_take_turns(void)
-{
-    begin();
-    participant.catalog.features = 0;
-    while (begun < 8)
-        prepare("ADD V 1");
-    while (begun < 40)
-        prepare("ADD G 1");
-    CHECK(stats().locks == 1);
-    while (begun < 80)
-        prepare("ADD V 1");
-    commit(0);
-    CHECK(coordinator.replies == 80 && stats().shared_adds == 0 && item_is("{\"G\":32,\"P\":1,\"V\":48}"));
-}
-
 int main(void)
 {
     pl_hot_keys_set_init(&hot_keys);
@@ -508,7 +490,6 @@ int main(void)
     RUN(the_most_holders_with_the_longest_numbers_have_an_exact_sum);
     RUN(an_item_without_room_for_all_holders_is_not_shared);
     RUN(waiters_do_not_share_an_item_that_has_lost_its_room);
-    RUN(without_the_feature_additions_take_turns);
     end();
     pl_hot_keys_set_deinit(&hot_keys);
     pl_buf_deinit(&messages);

@@ -850,8 +850,6 @@ static int run_at_home(struct rig *r, const char *words, int64_t ms)
 static void start_with_pointer(struct rig *r)
 {
     start(r);
-    CHECK(propose(r, 1) == 0 && token_records(r) == 0);
-    CHECK(pl_shard_request_features(r->shard, PL_FEATURE_RING_TRANSACTIONS));
     CHECK(propose(r, 1) == 1);
 }
 

@@ -710,7 +710,6 @@ static void malformed_requests_are_refused(void)
         { BYTES("\0\1\1\xff"), "not UTF-8" },
         { BYTES("\0\2\4\1p\1\1"), "malformed" },
         { BYTES("\0\x80\0"), "too long" },
-        { BYTES("\0\x80\x80\x10\3"), "raw write" },
         { BYTES("\0\x80\x80\x80\1\x80\x80\x80\x80\x08"), "feature" },
         { BYTES("\0\x80\x80\x80\1\x80\x80\x80\x80\x80\x80\x80\x80\x40"), "feature" },
         { BYTES("\0\x80\x80\x80\x80\x80\x80\4\1t"), "does not belong" },

@@ -166,7 +166,7 @@ static inline void rig_open(struct rig *rig, uint16_t group)
     rig->participant = pl_participant_new(&(struct pl_participant_options){
         rig->locks, &rig->rpcs, rig->outbox, &rig->transact, rig_answer, rig });
     rig->coordinator = pl_coordinator_new(&rig->rpcs, pl_participant_holds(rig->participant), &callbacks);
-    rig->routes = pl_outbox_routes(rig->outbox, rig->epochs, PL_FEATURE_RELEASE_7);
+    rig->routes = pl_outbox_routes(rig->outbox, rig->epochs);
     rig->evaluator = (struct pl_evaluator){
         .view.inflight = rig->inflight,
         .partition_count = RIG_PARTITIONS,

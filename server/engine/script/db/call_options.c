@@ -377,8 +377,6 @@ static void take_on_failure(lua_State *L, struct pl_call *call)
     uint32_t choice = first + take_choice(L, "on_failure", words + first);
 
     op->asked.return_old_on_failure = choice == ALL_OLD;
-    if (choice == ANY && !call->is_of_program)
-        op->features |= PL_FEATURE_RELEASE_7; /* a leader of 0.6.0 would fail the function */
 }
 
 /* The units go into the table on top without its metamethods, which are all that protects a library or frozen globals. */

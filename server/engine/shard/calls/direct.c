@@ -137,8 +137,7 @@ static int check_holders(struct pl_shard *shard, struct pl_operation *op)
     struct pl_buf keys = { 0 };
     int rc = PL_ENOMEM;
 
-    if ((catalog->features & PL_FEATURE_SHARED_LOCKS) != 0)
-        pl_shared_lock_choose(&shard->evaluator.view, pl_shard_locks(shard), catalog->tables, op);
+    pl_shared_lock_choose(&shard->evaluator.view, pl_shard_locks(shard), catalog->tables, op);
     pl_lock_keys_of(op, PL_LOCK_READ, &keys);
     if (pl_buf_status(&keys) == 0)
         request = pl_lock_request_new(pl_buf_view(&keys), youngest);

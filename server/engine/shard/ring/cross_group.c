@@ -100,7 +100,7 @@ static void set_crossing(struct pl_shard *shard, bool crosses)
 {
     struct pl_cross_group *x = shard->cross_group;
 
-    x->routes = pl_outbox_routes(x->outbox, pl_shard_own_epochs(shard), pl_shard_catalog(shard)->features);
+    x->routes = pl_outbox_routes(x->outbox, pl_shard_own_epochs(shard));
     shard->crosses_groups = crosses;
     shard->evaluator.routes = crosses ? &x->routes : NULL;
     shard->evaluator.locks = crosses ? x->locks : NULL;
@@ -646,7 +646,7 @@ struct pl_cross_group *pl_cross_group_new(struct pl_shard *shard)
         pl_cross_group_free(x);
         return NULL;
     }
-    x->routes = pl_outbox_routes(x->outbox, pl_shard_own_epochs(shard), 0);
+    x->routes = pl_outbox_routes(x->outbox, pl_shard_own_epochs(shard));
     return x;
 }
 
