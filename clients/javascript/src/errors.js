@@ -112,11 +112,11 @@ export function responseFailure(url, status, json) {
     status === 502 ||
     status === 504
   ) {
-    const error = new PeriluneError(
-      "ProtocolException",
-      `${url.origin} sent status ${status} without an answer of Perilune`,
-      { status },
-    );
+    const message =
+      status === 413
+        ? `${url.origin} sent status 413: the request is too large`
+        : `${url.origin} sent status ${status} without an answer of Perilune`;
+    const error = new PeriluneError("ProtocolException", message, { status });
     const mayRetry = status >= 500 || status === 408 || status === 429;
     const mayHaveRun = status < 400 || status >= 500;
     return { error, mayRetry, mayHaveRun, blamesNode: mayRetry };
@@ -142,12 +142,14 @@ export function responseFailure(url, status, json) {
 
 /**
  * @param {URL} url
+ * @param {unknown} [reason] of the signal that has ended the attempt
  * @returns {Failure}
  */
-export function timeoutFailure(url) {
+export function timeoutFailure(url, reason) {
   const message = `${url.origin} did not answer in time`;
   const error = new PeriluneError("TimeoutException", message);
-  return { error, mayRetry: true, mayHaveRun: true, blamesNode: true };
+  const mayHaveRun = !isUnsent(reason);
+  return { error, mayRetry: true, mayHaveRun, blamesNode: true };
 }
 
 /**
@@ -170,6 +172,7 @@ export function callTimeoutFailure(isInDoubt) {
  */
 function isUnsent(cause) {
   return (
+    cause?.isUnsent ??
     cause?.errors?.every(isUnsent) ??
     (["connect", "getaddrinfo"].includes(cause?.syscall) ||
       /CERT|UNABLE_TO_VERIFY|CONNECT_TIMEOUT/.test(cause?.code))

@@ -178,7 +178,7 @@ export class Transport {
         return { error: cancellation(signal.reason), mayHaveRun: true };
       }
       return stop.signal.aborted
-        ? timeoutFailure(url)
+        ? timeoutFailure(url, stop.signal.reason)
         : connectionFailure(url, thrown);
     } finally {
       cancelStop();

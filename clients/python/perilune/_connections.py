@@ -5,12 +5,14 @@ It uses only the standard library's sockets, locks and threads, so it works with
 whatever gevent has put in their place.
 """
 
+import gzip
 import io
 import socket
 import ssl
 import string
 import threading
 import time
+import zlib
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
@@ -123,8 +125,19 @@ def _format(attempt: Attempt) -> bytes:
     url = urlsplit(attempt.url)
     writer = _RequestWriter(url.netloc)
     path = quote(url.path, safe=string.punctuation)
-    writer.request("POST", path, attempt.body, {"host": url.netloc} | attempt.headers)
+    headers = {"host": url.netloc, "accept-encoding": "gzip"} | attempt.headers
+    writer.request("POST", path, attempt.body, headers)
     return writer.text
+
+
+def _read_body(response: HTTPResponse) -> bytes:
+    body = response.read()
+    if "gzip" not in response.getheader("content-encoding", "").lower():
+        return body
+    try:
+        return gzip.decompress(body)
+    except (EOFError, zlib.error) as error:
+        raise HTTPException(f"the compressed answer is damaged: {error}") from error
 
 
 def _is_open(sock: socket.socket) -> bool:
@@ -171,7 +184,7 @@ class Connections:
             with interrupt.watching(sock), HTTPResponse(exchange) as response:
                 exchange.send(request)
                 response.begin()
-                text = response.read()
+                text = _read_body(response)
             is_reusable = not response.will_close and not interrupt.is_set
         except (OSError, HTTPException, UnicodeError) as error:
             may_have_run = sock is not None

@@ -128,6 +128,8 @@ def response_failure(endpoint: str, status: int, body: object) -> Failure:
         ("Exception", "Error", "Exceeded", "Unavailable")
     ) or status in (502, 504):
         message = f"{endpoint} sent status {status} without an answer of Perilune"
+        if status == 413:
+            message = f"{endpoint} sent status 413: the request is too large"
         may_retry = status >= 500 or status in (408, 429)
         return Failure(
             PeriluneError("ProtocolException", message, status),
