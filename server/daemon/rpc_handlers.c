@@ -316,6 +316,7 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
 static const struct pl_named_handler named_handlers[] = {
     { PL_PROBLEMS_REQUEST, pl_problems_serve },
     { PL_SCRIPT_LOG_REQUEST, pl_problems_serve_log },
+    { PL_JOBS_REQUEST, pl_problems_serve_jobs },
     { 0 },
 };
 

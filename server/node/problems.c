@@ -233,6 +233,19 @@ static void add_replicas(cJSON *json, struct pl_node *node)
     }
 }
 
+static void add_jobs(cJSON *json, struct pl_node *node)
+{
+    struct pl_host *host = pl_host_hold_group(node, PL_META_GROUP);
+    uint64_t term;
+
+    if (host == NULL)
+        return;
+    term = host->replica->lead == NULL ? 1 : pl_role_lead_term(host->replica->role);
+    if (term != 0 && pl_tasks_stats(host->tasks, json) == 0)
+        pl_json_add_number(json, "term", term);
+    pl_host_release(host);
+}
+
 /* ---- what its scripts have logged --------------------------------------------------------------------- */
 
 static void add_failure(void *rows, const char *table, const char *place,
@@ -276,6 +289,8 @@ static void make_report(struct pl_attachment_job *job)
     pl_json_add_number(json, "since", (double)since_s);
     if (report->subject == PL_PROBLEMS_LOG) {
         pl_script_log_recent_messages(report->node->script_log, add_message, rows);
+    } else if (report->subject == PL_PROBLEMS_JOBS) {
+        add_jobs(json, report->node);
     } else {
         add_replicas(json, report->node);
         pl_script_log_recent_failures(report->node->script_log, add_failure, rows);

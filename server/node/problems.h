@@ -18,9 +18,10 @@
  * `term`, and in a cluster the node's name in `ran_on`. Its `count` is 0 after a success, which cancels the failures of earlier terms.
  * A script's failure has the `place` in its file. A row about storage has its summary in `event`, where 0.5.0 looks for it.
  *
- * The report for PROBLEMS LOG has only `since` and `rows`.
+ * The report for PROBLEMS LOG has only `since` and `rows`. That for PROBLEMS JOBS has no rows. At the leader of group 0, it has the
+ * leader's `term`, and `jobs` as in STATS.
  */
-enum pl_problems_subject { PL_PROBLEMS_LIST, PL_PROBLEMS_LOG };
+enum pl_problems_subject { PL_PROBLEMS_LIST, PL_PROBLEMS_LOG, PL_PROBLEMS_JOBS };
 
 /**
  * Make the report on another thread. After 0, `done` is called once on the attachment's thread, and in a node without threads

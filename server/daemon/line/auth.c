@@ -169,6 +169,7 @@ static bool is_status_query(const struct pl_line *line)
 {
     return line->verb == &pl_verbs[PL_VERB_STATS] || line->verb == &pl_verbs[PL_VERB_METRICS] ||
            ((line->verb->flags & PL_VERB_ABOUT_PROCESS) != 0 && line->word.len == 0) ||
+           line->verb == &pl_verbs[PL_VERB_PROBLEMS] ||
            (line->verb == &pl_verbs[PL_VERB_REGION] && line->region == PL_LINE_REGION_LIST) ||
            (line->verb == &pl_verbs[PL_VERB_ARCHIVE] && !switches_archive(line)) ||
            (line->verb == &pl_verbs[PL_VERB_RING] && line->ring.action == PL_LINE_RING_SHOW) ||

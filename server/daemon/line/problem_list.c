@@ -98,15 +98,38 @@ static void take_report(struct pl_problem_list *list, const char *node, const cJ
         list->since_s = number_of(report, "since");
 }
 
+/* A deposed leader may not know it yet, so the latest term counts. */
+static void take_jobs(struct pl_problem_list *list, const char *node, const cJSON *report)
+{
+    const cJSON *job;
+
+    if (number_of(report, "term") <= list->jobs_term)
+        return;
+    list->jobs_term = number_of(report, "term");
+    list->since_s = number_of(report, "since");
+    cJSON_Delete(list->rows);
+    list->rows = cJSON_CreateArray();
+    cJSON_ArrayForEach(job, pl_json_get(report, "jobs"))
+    {
+        cJSON *row = pl_json_add(list->rows, NULL, cJSON_Duplicate(job, true));
+
+        pl_json_add_text(row, "name", job->string);
+        pl_json_add_text(row, "node", node);
+    }
+}
+
 void pl_problem_list_add(struct pl_problem_list *list, const char *node, int rc, struct pl_bytes report)
 {
     cJSON *json = rc == 0 ? cJSON_ParseWithLength(report.data, report.len) : NULL;
 
-    if (cJSON_IsArray(pl_json_get(json, "rows"))) {
-        take_report(list, node, json);
-    } else {
+    if (!cJSON_IsArray(pl_json_get(json, "rows"))) {
         pl_json_add_text(list->unanswered, NULL, node);
-        pl_buf_append_format(&list->gaps, "%s%s has not answered", list->gaps.len > 0 ? "; " : "", node);
+        if (list->subject != PL_PROBLEMS_JOBS)
+            pl_buf_append_format(&list->gaps, "%s%s has not answered", list->gaps.len > 0 ? "; " : "", node);
+    } else if (list->subject == PL_PROBLEMS_JOBS) {
+        take_jobs(list, node, json);
+    } else {
+        take_report(list, node, json);
     }
     cJSON_Delete(json);
 }
@@ -296,6 +319,8 @@ static int print_end(const struct pl_problem_list *list, size_t count, struct pl
     pl_json_add(end, "unanswered", cJSON_Duplicate(list->unanswered, true));
     if (list->gaps.len > 0)
         pl_json_add_bytes(end, "incomplete", pl_buf_view(&list->gaps));
+    else if (list->subject == PL_PROBLEMS_JOBS && list->jobs_term == 0)
+        pl_json_add_text(end, "incomplete", "no leader has reported on the jobs");
     else if (lacks_leader(list))
         pl_json_add_text(end, "incomplete", "no leader has reported on a part of the data");
     if (list->since_s > 0)
@@ -344,7 +369,7 @@ int pl_problem_list_write(struct pl_problem_list *list, struct pl_bytes tag, str
         note_unknown_jobs(list, entries, count);
     if (list->subject == PL_PROBLEMS_LIST)
         count = merge_problems(entries, count);
-    else if (count > LOG_ROWS_MAX)
+    else if (list->subject == PL_PROBLEMS_LOG && count > LOG_ROWS_MAX)
         first = count - LOG_ROWS_MAX;
     rc = pl_buf_status(&list->gaps);
     if (rc == 0)

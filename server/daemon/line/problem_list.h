@@ -16,6 +16,7 @@ struct pl_problem_list {
     struct pl_buf gaps;     /* why the reply is incomplete, in words */
     struct pl_buf examined; /* a byte for each partition, which is 1 if its leader has reported */
     bool has_job_leader;
+    double jobs_term; /* for PROBLEMS JOBS: of the leader whose jobs are the rows */
     double since_s;
 };
 

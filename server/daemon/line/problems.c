@@ -99,8 +99,11 @@ static bool has_state(const cJSON *node, const char *state)
 
 static int ask_other(struct question *question)
 {
+    static const char *const names[] = { [PL_PROBLEMS_LIST] = PL_PROBLEMS_REQUEST,
+                                         [PL_PROBLEMS_LOG] = PL_SCRIPT_LOG_REQUEST,
+                                         [PL_PROBLEMS_JOBS] = PL_JOBS_REQUEST };
     struct survey *survey = question->survey;
-    const char *name = survey->list.subject == PL_PROBLEMS_LOG ? PL_SCRIPT_LOG_REQUEST : PL_PROBLEMS_REQUEST;
+    const char *name = names[survey->list.subject];
 
     if (has_state(question->node, "missing"))
         return PL_ECLOSED;
@@ -146,9 +149,16 @@ static struct survey *new_survey(struct pl_request *request)
     return survey;
 }
 
+static enum pl_problems_subject subject_of(struct pl_bytes word)
+{
+    if (word.len == 0)
+        return PL_PROBLEMS_LIST;
+    return pl_bytes_equal(word, pl_str("LOG")) ? PL_PROBLEMS_LOG : PL_PROBLEMS_JOBS;
+}
+
 bool pl_problems_run(struct pl_request *request)
 {
-    enum pl_problems_subject subject = request->line.word.len > 0 ? PL_PROBLEMS_LOG : PL_PROBLEMS_LIST;
+    enum pl_problems_subject subject = subject_of(request->line.word);
     struct survey *survey = new_survey(request);
 
     if (survey == NULL)
@@ -219,4 +229,10 @@ void pl_problems_serve_log(struct pl_rpc_server *server, uint32_t number, struct
 {
     (void)body;
     serve(server, number, PL_PROBLEMS_LOG);
+}
+
+void pl_problems_serve_jobs(struct pl_rpc_server *server, uint32_t number, struct pl_bytes body)
+{
+    (void)body;
+    serve(server, number, PL_PROBLEMS_JOBS);
 }

@@ -490,8 +490,10 @@ static void add_stats(const struct pl_job_entry *entry, struct pl_snapshot *snap
         pl_json_add_number(json, "next_at", (double)next_s);
     if (latest->exists)
         pl_json_add_number(json, "last_due", latest->due_s);
-    if (latest->failure_streak > 0)
+    if (latest->failure_streak > 0) {
+        pl_json_add_number(json, "failures_in_a_row", latest->failure_streak);
         pl_json_add_text(json, "last_error", latest->error.text);
+    }
     pl_json_add_if_true(json, "failing", latest->failure_streak > 0 && !entry->is_paused && !entry->removed);
 }
 

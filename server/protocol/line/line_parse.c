@@ -642,9 +642,12 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
     case PL_ARGUMENT_CONFIG:
         return take_config(p);
     case PL_ARGUMENT_PROBLEMS:
-        p->line->word = pl_str(pl_line_take_keyword(p, "LOG") ? "LOG" : "");
-        return p->line->word.len > 0 || p->at == p->end ? 0
-                                                        : pl_line_expected(p, "LOG or the end of the line");
+        p->line->word = pl_str(pl_line_take_keyword(p, "LOG")    ? "LOG"
+                               : pl_line_take_keyword(p, "JOBS") ? "JOBS"
+                                                                 : "");
+        return p->line->word.len > 0 || p->at == p->end
+                   ? 0
+                   : pl_line_expected(p, "JOBS, LOG or the end of the line");
     case PL_ARGUMENT_PROOF:
         p->line->proof = pl_line_word_at(p->at, p->end);
         p->at += p->line->proof.len;

@@ -378,8 +378,8 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_PROBLEMS] = {
         .word = "PROBLEMS", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_PROBLEMS }, .permission = PL_PERMISSION_ADMIN,
         .flags = PL_VERB_STAYS_ON_NODE | PL_VERB_WRITES_LINES,
-        .grammar = "PROBLEMS [LOG]",
-        .summary = "list failing jobs, triggers, migrations and scripts of all nodes, or the scripts' log",
+        .grammar = "PROBLEMS [LOG|JOBS]",
+        .summary = "list failing jobs, triggers, migrations and scripts of all nodes, the scripts' log, or all jobs",
         .example = "PROBLEMS",
     },
 };

@@ -112,6 +112,7 @@ const LINES = [
   ["METRICS", [SERVER]],
   ["PROBLEMS", [SERVER]],
   ["PROBLEMS LOG", [SERVER]],
+  ["PROBLEMS JOBS", [SERVER]],
   ["CLIENTS", [SERVER]],
   ["CLIENTS CLOSE 999999999", [SERVER], { fails: "ResourceNotFoundException" }],
   ["CONFIG", [SERVER]],

@@ -62,6 +62,15 @@ describe("PROBLEMS in a ring of six nodes", function()
     assert.matches("from1.*from2.*from3.*from4.*from5.*from6", (select(3, problems.ask(nodes.n4, "PROBLEMS LOG"))))
   end)
 
+  it("lists the leader's jobs at any node", function()
+    local leader = problems.wait_for(nodes.n1, problems.PLANTED)[1].node
+    for _, node in pairs(nodes) do
+      local rows, ending = problems.ask(node, "PROBLEMS JOBS")
+      assert.are.same({ 1, "agenda", leader, 1, 1 },
+        { #rows, rows[1].name, rows[1].node, rows[1].runs, rows[1].failures_in_a_row, ending.incomplete })
+    end
+  end)
+
   it("keeps a job's failure after a change of leader, until it succeeds at the new one", function()
     local failed_at = problems.wait_for(nodes.n1, problems.PLANTED)[1].node
     change_leader()

@@ -31,11 +31,18 @@ describe("PROBLEMS #direct", function()
     scratch.clean()
   end)
 
+  it("lists all jobs on request, with their failures", function()
+    assert.matches("no agenda", send "JOB agenda")
+    local rows, ending = problems.ask(running, "PROBLEMS JOBS")
+    assert.are.same({ 1, "agenda", false, 1 },
+      { #rows, rows[1].name, rows[1].running, rows[1].failures_in_a_row, ending.incomplete })
+  end)
+
   it("is empty and complete while all is well, and says since when", function()
     local rows, ending = problems.ask(running)
     assert.are.same({ 0, 0 }, { #rows, #ending.unanswered, ending.incomplete })
     assert.is_true(ending.since <= os.time() + 1 and ending.since > os.time() - 600)
-    assert.matches("expected LOG or the end of the line", send "PROBLEMS ALL")
+    assert.matches("expected JOBS, LOG or the end of the line", send "PROBLEMS ALL")
   end)
 
   it("has one row for each thing that fails, until it is fixed", function()
