@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The frame of the console. It signs in, and shows the view that the address names.
-import { askServer, events, importLater, session, signInWithoutKey, signOut } from "./lib/api.js";
-import { afterPaint, fill, h, loadFile, storage } from "./lib/dom.js";
+import { askServer, events, importLater, loadFile, session, signInWithoutKey, signOut } from "./lib/api.js";
+import { afterPaint, fill, h, storage } from "./lib/dom.js";
 import { button, editedDialog, select } from "./lib/forms.js";
 import { address, currentRoute, endLayer, go, pushAddress } from "./lib/route.js";
 import { empty, load } from "./lib/states.js";

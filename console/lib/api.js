@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
 // All requests to the server, the key that signs them, and the state of the connection.
+import { h } from "./dom.js";
 import { parseJson } from "./values.js";
 
 const HEARTBEAT_MS = 5000;
 const RECONNECT_MS = 1000;
 const START_TIMEOUT_MS = 10_000;
+const READ_MS = 15_000;
 const TRIES_PER_NODE = 8;
 /** A signature covers the path as the server sees it, without the prefix of a proxy. */
 const SIGNED_PATHS = { lines: "/console/lines", api: "/" };
@@ -29,8 +31,19 @@ export class ApiError extends Error {
   }
 }
 
-/** Whether no reply came, so that a write may or may not have happened. @param {unknown} error */
+/** Whether the connection has broken, which the page shows by itself. @param {unknown} error */
 export const isLost = (error) => error instanceof ApiError && error.code === LOST;
+
+/** Whether the server or a proxy has failed, and not the request. It may work later, and a write may have happened. @param {unknown} error */
+export const isOutage = (error) =>
+  error instanceof ApiError && /^(ConnectionLost|NoAnswer|NotLeader|ServiceUnavailable|InternalServerError|TransactionInProgress|HTTP [235])/.test(error.code);
+
+/** A signal that also fails its requests when their time is over. @param {AbortSignal} signal */
+export function withDeadline(signal, ms = READ_MS) {
+  const late = new AbortController();
+  setTimeout(() => late.abort(new ApiError("NoAnswer", `The server has not answered within ${ms / 1000} seconds.`)), ms);
+  return AbortSignal.any([signal, late.signal]);
+}
 
 /**
  * @typedef {object} Server
@@ -89,7 +102,7 @@ async function post(url, options) {
     setConnected(true);
     return { status: response.status, headers: response.headers, text };
   } catch (error) {
-    if (/** @type {Error} */ (error).name === "AbortError") throw error;
+    if (error instanceof ApiError || /** @type {Error} */ (error).name === "AbortError") throw error;
     setConnected(false);
     throw new ApiError(LOST, "The server did not answer. If this was a write, it may or may not have happened.");
   }
@@ -133,6 +146,28 @@ export async function importLater(path) {
   const module = await import(`../${path}`).catch(async () => (await askServer(), import(`../${path}?${Date.now()}`)));
   modules.set(path, module);
   return module;
+}
+
+/** @type {Map<string, Promise<unknown>>} */
+const files = new Map();
+
+/**
+ * Loads a classic script or a stylesheet once. After a failure, the next call tries again.
+ * @param {string} path
+ */
+export function loadFile(path) {
+  const load = files.get(path) ?? new Promise((resolve, reject) => {
+    const element = path.endsWith(".css") ? h("link", { rel: "stylesheet", href: path }) : h("script", { src: path });
+    element.onload = resolve;
+    element.onerror = () => {
+      files.delete(path);
+      element.remove();
+      reject(new ApiError("NoAnswer", `The file ${path} could not be loaded.`));
+    };
+    document.head[path.startsWith("vendor/") ? "prepend" : "append"](element); // so the console's own styles win
+  });
+  files.set(path, load);
+  return load;
 }
 
 /** @param {keyof typeof SIGNED_PATHS} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */

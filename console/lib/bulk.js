@@ -3,6 +3,8 @@
 import { ApiError, line } from "./api.js";
 import { asLine } from "./requests.js";
 
+/** The most that one SEARCH returns. */
+export const HITS_MAX = 100;
 const PAUSE_MS_MAX = 5000;
 const THROTTLED_MS_MAX = 600_000;
 /** Of the read throughput. The rest is left to the table's other readers. */
@@ -31,8 +33,19 @@ export async function patiently(text, signal, onThrottle) {
   }
 }
 
+/** @type {typeof allPages} */
+async function* allHits(_, request, signal, onThrottle) {
+  let after;
+  do {
+    const { rows, result } = await patiently(asLine({ ...request, limit: HITS_MAX, after }), signal, onThrottle);
+    signal.throwIfAborted();
+    yield rows.map((hit) => hit.item);
+    after = result.next;
+  } while (after);
+}
+
 /**
- * All results of a query or scan, a page at a time. A full page would put a provisioned table into debt for a long time, so there
+ * All results of a query, scan or search, a page at a time. A full page would put a provisioned table into debt for a long time, so there
  * a page costs about a second's throughput. Pauses begin with the first throttle, because a server may not enforce throughput.
  * @param {import("./catalog.js").Description} table
  * @param {import("./requests.js").Request} request
@@ -41,6 +54,7 @@ export async function patiently(text, signal, onThrottle) {
  * @returns {AsyncGenerator<import("./values.js").Item[]>}
  */
 export async function* allPages(table, request, signal, onThrottle) {
+  if (request.verb === "SEARCH") return yield* allHits(table, request, signal, onThrottle);
   const rate = ((request.index && table.indexes[request.index].throughput) || table.throughput)?.read;
   let after, limit = rate && 1, wasThrottled = false;
   do {

@@ -12,7 +12,7 @@ import { attribute, visibleText } from "./values.js";
 /** @typedef {{ name: string, module?: string, args?: Record<string, string>, args_schema?: object, result_schema?: object }} Procedure */
 
 const LISTED_MAX = 200;
-const NAME_ORDER = new Intl.Collator("en", { numeric: true });
+export const NAME_ORDER = new Intl.Collator("en", { numeric: true });
 
 /** @param {AbortSignal} [signal] @returns {Promise<Description[]>} the rows of TABLES, by name */
 export const listTables = async (signal) =>
@@ -51,6 +51,9 @@ export const parseKeys = (written) => [written ?? []].flat().map((key) => ({ nam
 
 /** Text and vector indexes are read only by SEARCH. @param {Record<string, any>} index */
 export const isSearched = (index) => Boolean(index.text || index.vector);
+
+/** Global and text indexes have no consistent reads. @param {Description} table @param {string} [index] */
+export const canBeConsistent = (table, index) => !index || !(table.indexes[index].partition_key || table.indexes[index].text);
 
 /** The key attributes of a table, or of one of its indexes. @param {Description} table @param {string} [index] */
 export function keysOf(table, index) {

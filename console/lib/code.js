@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 // A CodeMirror editor with highlighting and completion for the line protocol, PartiQL and Lua.
-import { line, may } from "./api.js";
+import { line, loadFile, may } from "./api.js";
 import { describe, listProcedures, listTables } from "./catalog.js";
-import { h, loadFile } from "./dom.js";
+import { h } from "./dom.js";
 import { columnsOf } from "./grid.js";
 
 /** @typedef {{ text: string, kind: string, label?: string }} Completion */

@@ -70,28 +70,6 @@ export const afterPaint = () => new Promise((resolve) => requestAnimationFrame((
 let lastId = 0;
 export const uniqueId = () => `id${++lastId}`;
 
-/** @type {Map<string, Promise<unknown>>} */
-const loads = new Map();
-
-/**
- * Loads a classic script or a stylesheet once. After a failure, the next call tries again.
- * @param {string} path
- */
-export function loadFile(path) {
-  const load = loads.get(path) ?? new Promise((resolve, reject) => {
-    const element = path.endsWith(".css") ? h("link", { rel: "stylesheet", href: path }) : h("script", { src: path });
-    element.onload = resolve;
-    element.onerror = () => {
-      loads.delete(path);
-      element.remove();
-      reject(new Error(`The file ${path} could not be loaded.`));
-    };
-    document.head[path.startsWith("vendor/") ? "prepend" : "append"](element); // so the console's own styles win
-  });
-  loads.set(path, load);
-  return load;
-}
-
 /** @param {string} text @param {"" | "good" | "warn" | "bad" | "accent"} [tone] */
 export const badge = (text, tone = "") => h("span", { class: `badge ${tone}` }, text);
 

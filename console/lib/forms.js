@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Buttons, fields, forms and dialogs.
-import { isLost } from "./api.js";
+import { isOutage } from "./api.js";
 import { announce, fill, h, toast, uniqueId } from "./dom.js";
 import { problem } from "./states.js";
 
@@ -94,6 +94,12 @@ export class FieldError extends Error {
     super(message);
     this.control = control;
   }
+}
+
+/** The name of a table, an index or a backup. @param {HTMLInputElement} control */
+export function nameIn(control) {
+  if (!/^[\w.-]{3,255}$/.test(control.value.trim())) throw new FieldError(control, "Enter a name of 3 to 255 letters, digits, dots, hyphens or underscores.");
+  return control.value.trim();
 }
 
 /**
@@ -215,7 +221,7 @@ export function guardEdits(element, isEdited) {
 /**
  * A dialog with a form, which stays open until `submit` succeeds. Cancel cannot call back a request, so the result waits for its reply.
  * @param {{ title: string, content: Child, action: string, kind?: "primary" | "danger", submit: Submit }} options
- * @returns {Promise<boolean>} whether `submit` has succeeded, or may have because its reply was lost
+ * @returns {Promise<boolean>} whether `submit` has succeeded, or may have despite an outage
  */
 export async function formDialog({ title, content, action, kind = "primary", submit }) {
   const closing = new AbortController(), buttons = [button("Cancel", () => element.close()), button(action, "submit", { kind })];
@@ -224,7 +230,7 @@ export async function formDialog({ title, content, action, kind = "primary", sub
     try {
       await submit(closing.signal);
     } catch (error) {
-      hasActed ||= isLost(error);
+      hasActed ||= isOutage(error);
       throw error;
     }
     hasActed = true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Samples this node's metrics from the sign-in on, whatever view is shown, so that the plots have a past.
-import { askThisNode, may, now } from "./api.js";
+import { askThisNode, may, now, withDeadline } from "./api.js";
 import { poll } from "./states.js";
 
 export const SAMPLE_MS = 2000;
@@ -59,9 +59,10 @@ export function startSampling() {
     samples.error = error;
     samples.changes.dispatchEvent(new Event("sample"));
   }
-  async function sample() {
+  /** @param {AbortSignal} inTime */
+  async function sample(inTime) {
     if (!may("admin")) return;
-    const { result: metrics } = await askThisNode("METRICS", signal), countedAt = performance.now(), { result: stats } = await askThisNode("STATS", signal);
+    const { result: metrics } = await askThisNode("METRICS", inTime), countedAt = performance.now(), { result: stats } = await askThisNode("STATS", inTime);
     const totals = totalsOf(metrics), counts = add({ ...totals }, last?.totals ?? {}, -1), measuredMs = countedAt - (last?.countedAt ?? Infinity);
     const hasRestarted = !last || stats.uptime_ms < last.uptimeMs || Object.values(counts).some((count) => count < 0);
     const interval = hasRestarted || measuredMs > INTERVAL_MS_MAX ? { measuredMs: 0, counts: {} } : { measuredMs, counts };
@@ -74,7 +75,7 @@ export function startSampling() {
   }
 
   report();
-  sample().catch(() => {}).then(() => poll(signal, SAMPLE_MS, sample, report));
+  sample(withDeadline(signal)).catch((error) => signal.aborted || report(error)).then(() => poll(signal, SAMPLE_MS, sample, report));
 }
 
 /** @param {Point} point @param {string} name @returns {number | null} */

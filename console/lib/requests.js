@@ -18,7 +18,7 @@ import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js
 
 /**
  * @typedef {object} Request
- * @property {"SCAN" | "QUERY" | "GET" | "PUT" | "UPDATE" | "DEL"} verb
+ * @property {"SCAN" | "QUERY" | "SEARCH" | "GET" | "PUT" | "UPDATE" | "DEL"} verb
  * @property {string} table
  * @property {string} [index]
  * @property {Item} [subject] the item of a PUT, or else the key
@@ -29,7 +29,9 @@ import { mapOf, mapValues, membersOf, textOf, toJson, typeOf } from "./values.js
  * @property {Term[]} [condition]
  * @property {Item} [expected] instead of a condition: the stored item must be exactly this one
  * @property {number} [limit]
- * @property {Item} [after]
+ * @property {Item | string} [after] a key, or the cursor of a SEARCH
+ * @property {string} [text] of a SEARCH
+ * @property {boolean} [allWords]
  * @property {boolean} [descending]
  * @property {boolean} [consistent]
  */
@@ -117,10 +119,10 @@ const sourceOf = ({ table, index }) => (index ? `${table}/${index}` : table);
 /** @param {Request} request */
 export function asLine(request) {
   const { update, where, filter, condition, names, values } = expressionsOf(request, { names: true, values: true });
-  const { verb, subject, expected, limit, after, descending, consistent } = request;
+  const { verb, subject, text, allWords, expected, limit, after, descending, consistent } = request;
   return [
-    verb, sourceOf(request), subject && toJson(subject), update, where && `WHERE ${where}`, filter && `FILTER ${filter}`, condition && `IF ${condition}`,
-    expected && `IF @= ${toJson(mapOf(expected))}`,
+    verb, sourceOf(request), subject && toJson(subject), text && toJson(text), update, where && `WHERE ${where}`, allWords && "MATCH ALL",
+    filter && `FILTER ${filter}`, condition && `IF ${condition}`, expected && `IF @= ${toJson(mapOf(expected))}`,
     limit && `LIMIT ${limit}`, descending && "DESC", after && `AFTER ${toJson(after)}`, consistent && "CONSISTENT",
     names && `NAMES ${toJson(names)}`, values && `VALUES ${toJson(values)}`,
   ].filter(Boolean).join(" ");
@@ -163,14 +165,15 @@ function luaValue(value) {
 /** @param {Request} request */
 export function asLua(request) {
   const { update, where, filter, condition, names, values } = expressionsOf(request, { names: true });
-  const { verb, subject, expected, limit, after, descending, consistent } = request;
+  const { verb, subject, text, allWords, expected, limit, after, descending, consistent } = request;
   const unmarked = (/** @type {Item} */ placeholders) => Object.fromEntries(Object.entries(placeholders).map(([name, value]) => [name.slice(1), value]));
   const options = luaTable({
+    where: text && where && luaString(where), match: allWords && '"all"',
     filter: filter && luaString(filter), condition: expected ? '"@="' : condition && luaString(condition), args: expected && luaItem(expected),
     names: names && luaItem(unmarked(names)), values: values && luaItem(unmarked(values)),
-    limit: limit ? String(limit) : "", descending: descending && "true", after: after && luaItem(after), consistent: consistent && "true",
+    limit: limit ? String(limit) : "", descending: descending && "true", after: after && (typeof after === "string" ? luaString(after) : luaItem(after)), consistent: consistent && "true",
   });
-  const method = { SCAN: "scan_page", QUERY: "query_page", GET: "get", PUT: "put", UPDATE: "update", DEL: "delete" }[verb];
-  const parts = [luaString(sourceOf(request)), subject && luaItem(subject), update && luaString(update), where && luaString(where)];
+  const method = { SCAN: "scan_page", QUERY: "query_page", SEARCH: "search", GET: "get", PUT: "put", UPDATE: "update", DEL: "delete" }[verb];
+  const parts = [luaString(sourceOf(request)), subject && luaItem(subject), update && luaString(update), text ? luaString(text) : where && luaString(where)];
   return `return db:${method}(${parts.filter(Boolean).join(", ")}${options === "{}" ? "" : `,\n  ${options}`})`;
 }

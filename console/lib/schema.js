@@ -12,13 +12,14 @@ const fieldsOf = (schema) => Object.entries(schema.properties ?? {});
 /**
  * A value with the required fields, and one element in each list of maps, which shows their shape.
  * @param {Schema} schema
+ * @param {boolean} [isSet] a set cannot be empty
  * @returns {unknown}
  */
-export function blankOf(schema) {
+export function blankOf(schema, isSet = false) {
   if (schema.enum) return schema.enum[0];
   switch (typeOf(schema)) {
-    case "object": return Object.fromEntries(fieldsOf(schema).filter(([name]) => schema.required.includes(name)).map(([name, field]) => [name, blankOf(field)]));
-    case "array": return schema.minItems > 0 || schema.items.properties ? [blankOf(schema.items)] : [];
+    case "object": return Object.fromEntries(fieldsOf(schema).filter(([name]) => schema.required.includes(name)).map(([name, field]) => [name, blankOf(field, name === "$set")]));
+    case "array": return isSet || schema.minItems > 0 || schema.items.properties ? [blankOf(schema.items)] : [];
     case "integer": case "number": return schema.minimum > 0 ? schema.minimum : schema.maximum < 0 ? schema.maximum : 0;
     case "boolean": return false;
     default: return "";

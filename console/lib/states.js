@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
 // What a view shows while it loads, when it has nothing, and when it has failed.
-import { ApiError, events, isLost, session } from "./api.js";
+import { ApiError, events, isLost, isOutage, session, withDeadline } from "./api.js";
 import { fill, h } from "./dom.js";
 import { toJson } from "./values.js";
 
 /** @typedef {import("./dom.js").Child} Child */
+
+const RETRY_MS = 2000;
 
 export const loading = () => h("p", { class: "state loading", role: "status" }, "Loading…");
 
@@ -31,7 +33,7 @@ export const failed = (error, retry) => problem(error, h("button", { type: "butt
 const newestLoads = new WeakMap();
 
 /**
- * Fills `target` with what `produce` returns, and shows the states loading and failed. After a lost connection it tries again by itself,
+ * Fills `target` with what `produce` returns, and shows the states loading and failed. After an outage it tries again by itself,
  * so `produce` must only read. Of several loads into one target, the last that was started counts.
  * @param {Element} target
  * @param {AbortSignal} signal
@@ -40,7 +42,7 @@ const newestLoads = new WeakMap();
  */
 export async function load(target, signal, produce, { keep = false } = {}) {
   const ticket = {}, isCurrent = () => !signal.aborted && newestLoads.get(target) === ticket;
-  const retry = () => isCurrent() && load(target, signal, produce);
+  const retry = (keep = false) => isCurrent() && load(target, signal, produce, { keep });
   newestLoads.set(target, ticket);
   target.setAttribute("aria-busy", "true");
   if (!keep || !target.hasChildNodes()) fill(target, loading());
@@ -49,8 +51,9 @@ export async function load(target, signal, produce, { keep = false } = {}) {
     if (isCurrent()) fill(target, content);
   } catch (error) {
     if (!isCurrent()) return;
-    fill(target, failed(error, retry));
-    if (isLost(error)) events.addEventListener("back", retry, { once: true, signal });
+    fill(target, failed(error, () => retry()));
+    if (!session.connected) events.addEventListener("back", () => retry(), { once: true, signal });
+    else if (isOutage(error)) setTimeout(retry, RETRY_MS, true);
   } finally {
     if (newestLoads.get(target) === ticket) target.removeAttribute("aria-busy");
   }
@@ -60,7 +63,7 @@ export async function load(target, signal, produce, { keep = false } = {}) {
  * Runs `work` again and again until the signal fires, with a pause before each run. It rests while the tab is hidden or the connection is lost.
  * @param {AbortSignal} signal
  * @param {number} pauseMs
- * @param {() => unknown} work
+ * @param {(inTime: AbortSignal) => unknown} work its signal has a deadline, so that one request without an answer does not end the runs
  * @param {(error: unknown) => void} onError gets all errors but a lost connection, which the page already shows
  */
 export async function poll(signal, pauseMs, work, onError) {
@@ -68,7 +71,7 @@ export async function poll(signal, pauseMs, work, onError) {
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
     if (signal.aborted) return;
     try {
-      if (!document.hidden && session.connected) await work();
+      if (!document.hidden && session.connected) await work(withDeadline(signal));
     } catch (error) {
       if (!signal.aborted && !isLost(error)) onError(error);
     }

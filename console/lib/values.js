@@ -62,9 +62,13 @@ export function parseJson(text) {
   return unmark(JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, mark)));
 }
 
-/** Like `parseJson`, for what the user has typed. It refuses a repeated key, of which `JSON.parse` would keep only the last value. @param {string} text */
+/**
+ * Like `parseJson`, for what the user has typed. It refuses an empty set, and a repeated key, of which `JSON.parse` would keep only the last value.
+ * @param {string} text
+ */
 export function parseInput(text) {
   const value = parseJson(text);
+  if (toJson(value).replaceAll('{"$map":{', "").includes('{"$set":[]}')) throw new Error("A set cannot be empty. Give it a member, or leave it out.");
   /** The keys so far of each object that is open. @type {Set<string>[]} */
   const open = [];
   for (const [token, string, colon] of text.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
@@ -159,12 +163,24 @@ const SYNTAX = {
   BS: [/^\[\s*"/, 'Enter one or more strings of base64, as in ["aGk="].'],
 };
 
+/** @param {string} text */
+export const isBase64 = (text) => Boolean(SYNTAX.B?.[0].test(text));
+
+/** @param {string} number */
+const significantDigits = (number) => number.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "").length;
+
+/** Whether the text is a number that an item can have. @param {string} text */
+export function isNumber(text) {
+  const size = Math.abs(Number(text)), digits = significantDigits(text);
+  return Boolean(SYNTAX.N?.[0].test(text)) && digits <= 38 && (digits === 0 || (size >= 1e-130 && size < 1e126));
+}
+
 /** The value that was typed. If it is not of that type, the error says what to enter. @param {Type} type @param {string} text @returns {Value} */
 export function parseValue(type, text) {
   const [syntax, advice] = SYNTAX[type] ?? [/^/];
   if (!syntax.test(text.trim())) throw new Error(advice);
   // The server's message would not say which of an item's numbers it means.
-  if (type === "N" && text.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "").length > 38) throw new Error("A number has at most 38 significant digits.");
+  if (type === "N" && significantDigits(text) > 38) throw new Error("A number has at most 38 significant digits.");
   if (type === "L" || type === "M") return type === "M" ? mapOf(parseInput(text)) : parseInput(text);
   if (type.length !== 2) return scalarOf(type, text);
   const members = /** @type {Value[]} */ (parseJson(text));

@@ -42,9 +42,13 @@ const firstRows = (label, columns, rows, cells) => [
   rows.length > ROWS_MAX && h("p", { class: "hint" }, `These are the first ${ROWS_MAX} of ${count(rows.length)}.`),
 ];
 
-/** Shows a part of the newest sample, without asking the server. @template Data @param {AbortSignal} signal @param {() => Data} pick @param {(data: Data) => import("../lib/dom.js").Child} draw */
-function ofSamples(signal, pick, draw) {
-  const part = refreshing(signal, 60_000, async () => samples.stats.now && pick(), (data) => (data === undefined ? muted("No sample has arrived yet.") : draw(data)));
+/**
+ * Shows a part of the newest sample, without asking the server.
+ * @template Data @param {AbortSignal} signal @param {() => Data} pick @param {(data: Data) => import("../lib/dom.js").Child} draw
+ */
+export function ofSamples(signal, pick, draw) {
+  const read = async () => (samples.error === undefined ? samples.stats.now && pick() : Promise.reject(samples.error));
+  const part = refreshing(signal, 60_000, read, (data) => (data === undefined ? muted("No sample has arrived yet.") : draw(data)));
   samples.changes.addEventListener("sample", part.refresh, { signal });
   return part;
 }
@@ -90,8 +94,9 @@ function showSlowRequests(signal) {
 /** @param {AbortSignal} signal */
 function showConnections(signal) {
   let before = new Map(), beforeAt = NaN;
-  async function read() {
-    const { rows } = await askThisNode("CLIENTS", signal), seconds = (performance.now() - beforeAt) / 1000;
+  /** @param {AbortSignal} inTime */
+  async function read(inTime) {
+    const { rows } = await askThisNode("CLIENTS", inTime), seconds = (performance.now() - beforeAt) / 1000;
     const rated = rows.filter((row) => !row.self).map((row) => ({ ...row, rate: Math.max(row.requests - (before.get(String(row.id)) ?? 0), 0) / seconds }));
     const weight = (/** @type {any} */ row) => (row.rate || 0) + (row.state === "running" ? Number(row.request_ms ?? 0) : 0);
     before = new Map(rows.map((row) => [String(row.id), row.requests]));

@@ -10,7 +10,7 @@ import { samples, startSampling } from "../lib/metrics.js";
 import { refreshing } from "../lib/refreshing.js";
 import { address, go, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
-import { showActivity } from "./activity.js";
+import { ofSamples, showActivity } from "./activity.js";
 import { showPlots } from "./plots.js";
 import { showProblems } from "./problems.js";
 import { nodeCard, ringCard } from "./ring.js";
@@ -37,7 +37,7 @@ function verdictOf(nodes, writes) {
 /** @param {AbortSignal} signal */
 function showCluster(signal) {
   // The verdict matters most when the ring cannot be read.
-  const read = () => Promise.all([ask("HEALTH", signal), ask("RING LEADERS", signal).catch((error) => ({ failure: error.message }))]);
+  const read = (/** @type {AbortSignal} */ inTime) => Promise.all([ask("HEALTH", inTime), ask("RING LEADERS", inTime).catch((error) => ({ failure: error.message }))]);
   return refreshing(signal, POLL_MS, read, ([{ nodes, writes, safe }, ring]) => {
     const isLed = (ring.groups ?? [ring]).every((/** @type {any} */ group) => group.leader);
     return [
@@ -49,26 +49,19 @@ function showCluster(signal) {
 
 /** @param {AbortSignal} signal */
 function showServer(signal) {
-  const element = h("div", { class: "stack" });
-  function draw() {
-    const state = samples.points.at(-1)?.state;
-    if (!state) return;
-    fill(element,
-      state.damaged && h("p", { class: "notice bad" }, session.server.clustered ? DAMAGED_NODE : DAMAGED_SERVER),
-      state.full && h("p", { class: "notice bad" }, "The disk is full. Puts are rejected, but deletes and reads still work."),
-      state.clock_problem && h("p", { class: "notice warn" }, state.clock_problem),
-      card(session.server.clustered ? `This node, ${session.server.node}` : "This server", null, facts([
-        ["Running for", duration(state.uptime_ms)],
-        ["Connections", count(state.connections)],
-        ["Tables", count(state.tables)],
-        state.disk_bytes > 0 && ["Free disk space", `${bytes(state.disk_free_bytes)} of ${bytes(state.disk_bytes)}`],
-        ["Maintenance", state.chore],
-        !session.server.clustered && ["Cluster", "none"],
-      ])));
-  }
-  samples.changes.addEventListener("sample", draw, { signal });
-  draw();
-  return element;
+  return ofSamples(signal, () => samples.points[samples.points.length - 1].state, (state) => [
+    state.damaged && h("p", { class: "notice bad" }, session.server.clustered ? DAMAGED_NODE : DAMAGED_SERVER),
+    state.full && h("p", { class: "notice bad" }, "The disk is full. Puts are rejected, but deletes and reads still work."),
+    state.clock_problem && h("p", { class: "notice warn" }, state.clock_problem),
+    card(session.server.clustered ? `This node, ${session.server.node}` : "This server", null, facts([
+      ["Running for", duration(state.uptime_ms)],
+      ["Connections", count(state.connections)],
+      ["Tables", count(state.tables)],
+      state.disk_bytes > 0 && ["Free disk space", `${bytes(state.disk_free_bytes)} of ${bytes(state.disk_bytes)}`],
+      ["Maintenance", state.chore],
+      !session.server.clustered && ["Cluster", "none"],
+    ])),
+  ]).element;
 }
 
 /** Appears once several nodes have answered, as they do behind a load balancer. @param {AbortSignal} signal */
@@ -113,7 +106,7 @@ function withoutRegions(error) {
 /** @param {string[]} tables @param {AbortSignal} signal */
 function showRegions(tables, signal) {
   const requests = may("admin") ? ["REGION LIST"] : tables.slice(0, TABLES_MAX).map((table) => `REGION LIST ${table}`);
-  const read = () => Promise.all(requests.map((request) => ask(request, signal).catch(withoutRegions)));
+  const read = (/** @type {AbortSignal} */ inTime) => Promise.all(requests.map((request) => ask(request, inTime).catch(withoutRegions)));
   const regions = refreshing(signal, may("admin") ? POLL_MS : HOT_POLL_MS, read, (lists) => {
     const rows = lists.flatMap((list) => list.tables.flatMap((/** @type {any} */ own) => [
       ...(own.state !== "active" || own.problem || own.regions.length === 0 ? [regionRow(own.table, `${list.region} (here)`, own)] : []),
@@ -142,7 +135,8 @@ async function readHotKeys(table, signal) {
 function showHotKeys(tables, { query, signal }) {
   const chosen = select(tables, query.get("table") ?? "", { "aria-label": "Table of the hot keys" });
   chosen.prepend(h("option", { value: "", selected: !tables.includes(query.get("table") ?? "") }, tables.length > TABLES_MAX ? `The first ${TABLES_MAX} tables` : "All tables"));
-  const read = async () => (await Promise.all((chosen.value ? [chosen.value] : tables.slice(0, TABLES_MAX)).map((table) => readHotKeys(table, signal))))
+  const asked = () => (chosen.value ? [chosen.value] : tables.slice(0, TABLES_MAX));
+  const read = async (/** @type {AbortSignal} */ inTime) => (await Promise.all(asked().map((table) => readHotKeys(table, inTime))))
     .flat().sort((a, b) => b.requests - a.requests).slice(0, HOT_KEYS_MAX);
   const keys = refreshing(signal, HOT_POLL_MS, read, (all) => all.length === 0 ? h("p", { class: "muted" }, "No partition key stands out in the recent requests.")
     : dataTable("Hot keys", ["Table", "Partition key", { title: "Recent requests", number: true }], all.map(({ source, key, begins, requests }) => [

@@ -2,7 +2,7 @@
 // The dialogs that delete the selected items, or all results of a search. Each resolves to whether it may have deleted any.
 import { ApiError, line } from "../lib/api.js";
 import { allPages, patiently } from "../lib/bulk.js";
-import { keysOf } from "../lib/catalog.js";
+import { canBeConsistent, keysOf } from "../lib/catalog.js";
 import { fill, h, toast } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
 import { confirmByName, formDialog } from "../lib/forms.js";
@@ -85,7 +85,8 @@ export function deleteSelected(table, rows, request) {
 }
 
 /**
- * Says how many results a search has. A count could use up a provisioned table's throughput, so there it says only what is known.
+ * Says how many results a search has. Hits cannot be counted, and a count could use up a provisioned table's throughput.
+ * There it says only what is known.
  * @param {Description} table
  * @param {Request} search
  * @param {number} shown the number of results on the screen
@@ -95,15 +96,15 @@ function showCount(table, search, shown, signal) {
   const amount = (/** @type {number} */ n) => (isComputed(table, search) ? plural(n, "index entry", "index entries") : plural(n, "item"));
   const element = h("strong", { role: "status" }, `That is at least ${amount(shown)}.`);
   // If the count fails, the sentence above is still true.
-  if (!table.throughput) line(asCount(search), { signal }).then(({ result }) => fill(element, `That is ${amount(result.count)} now.`), () => {});
+  if (!table.throughput && search.verb !== "SEARCH") line(asCount(search), { signal }).then(({ result }) => fill(element, `That is ${amount(result.count)} now.`), () => {});
   return element;
 }
 
 /** @param {Description} table @param {Request} request @param {number} shown the number of results on the screen */
 export function deleteAll(table, request, shown) {
   const isWhole = request.verb === "SCAN" && !request.index && !request.filter?.length;
-  const search = { ...request, limit: undefined, after: undefined }, consistent = !(request.index && table.indexes[request.index].partition_key);
-  const options = { condition: conditionOf(table, request), mayRepeat: isComputed(table, request) }, counting = new AbortController();
+  const search = { ...request, limit: undefined, after: undefined }, consistent = canBeConsistent(table, request.index);
+  const options = { condition: conditionOf(table, request), mayRepeat: request.verb === "SEARCH" || isComputed(table, request) }, counting = new AbortController();
   return deleteInDialog(table, options, (signal, onThrottle) => allPages(table, { ...search, consistent }, signal, onThrottle), (status, submit) => confirmByName({
     title: isWhole ? `Empty ${table.table}` : "Delete all results", name: table.table, action: "Delete", submit,
     warning: [

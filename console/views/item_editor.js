@@ -3,7 +3,7 @@
 //
 // A save or a delete has the condition `@=`: the stored item is exactly the one that was shown. After a conflict, the user can
 // merge the edits into the stored item, or choose to compare only the edited values.
-import { ApiError, denial, isLost, line } from "../lib/api.js";
+import { ApiError, denial, isOutage, line } from "../lib/api.js";
 import { keysOf } from "../lib/catalog.js";
 import { isEqual } from "../lib/difference.js";
 import { fill, h, toast } from "../lib/dom.js";
@@ -46,7 +46,7 @@ export async function editItem(description, key, signal, onChange) {
   signal.throwIfAborted();
   if (key && !shown) throw new Error(`The item ${toJson(key)} does not exist any more.`);
   let hasChanged = false;
-  /** What the writes whose replies were lost would store. A deletion is undefined. @type {(Item | undefined)[]} */
+  /** What the writes with an unknown outcome would store. A deletion is undefined. @type {(Item | undefined)[]} */
   let unanswered = [];
   /** @type {import("./item_fields.js").Fields} */
   let fields;
@@ -131,9 +131,16 @@ export async function editItem(description, key, signal, onChange) {
     return `Somebody else has ${theirs ? "changed" : "deleted"} this item since you opened it. Nothing was written.`;
   }
 
+  /** The form stays open during a conflict, so it may have edits that the notice has not warned of. @param {import("./item_conflict.js").Versions} shownVersions */
+  function keepEdits(shownVersions) {
+    const { base, theirs } = shownVersions, known = merge(shownVersions).clashes, { item, clashes } = merge({ base, mine: fields.read(), theirs });
+    if (clashes.every((path) => known.includes(path))) restart(theirs, item);
+    else showConflict(base, theirs, "Your latest edits would replace more of their changes. Check the list, and choose again.");
+  }
+
   /** @param {Item} base @param {Item | undefined} theirs */
-  function showConflict(base, theirs) {
-    const mine = draft() ?? base, edits = theirs ? editsOf({ base, mine, theirs }) : [], cause = causeOfConflict(base, theirs);
+  function showConflict(base, theirs, cause = causeOfConflict(base, theirs)) {
+    const mine = draft() ?? base, edits = theirs ? editsOf({ base, mine, theirs }) : [];
     const areApart = edits.length > 0 && edits.every((edit) => isEqual(edit.base, edit.theirs));
     hasChanged = true;
     if (!element.open) throw new Error(cause);
@@ -141,7 +148,7 @@ export async function editItem(description, key, signal, onChange) {
       h("p", {}, cause),
       theirs && showChanges({ base, mine, theirs }),
       h("div", { class: "actions" }, theirs
-        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(theirs, merge({ base, mine: fields.read(), theirs }).item))),
+        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => keepEdits({ base, mine, theirs }))),
           areApart && button("Write only the attributes that I edited", () => editor.attempt(() => save(theirs))),
           button("Discard my edits", () => restart(theirs, theirs))]
         : button("Edit it as a new item", () => editor.attempt(() => restart(undefined, fields.read()))))));
@@ -169,7 +176,7 @@ export async function editItem(description, key, signal, onChange) {
       await line(`${asLine(request)} ELSE ALL_OLD`);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      if (isLost(error)) [hasChanged, unanswered] = [true, [...unanswered, mine]];
+      if (isOutage(error)) [hasChanged, unanswered] = [true, [...unanswered, mine]];
       if (!isConflict(error) || !shown) throw explained(error);
       const wasDeletedBefore = !mine && !error.rows[0] && unanswered.includes(undefined);
       if (!wasDeletedBefore) return showConflict(shown, error.rows[0]);

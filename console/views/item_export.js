@@ -34,7 +34,9 @@ export function showRequest(request) {
   const workbench = h("a", { class: "button" }, "Open in the workbench");
   const warning = h("p", { class: "notice warn" },
     `DynamoDB's API cannot compare a whole item. This request compares up to ${TERMS_MAX} attributes, and does not notice a new one.`);
-  const language = segments("Language", { line: "Line", lua: "Lua", aws: "AWS CLI", python: "Python", javascript: "JavaScript" }, lastLanguage, draw);
+  // DynamoDB's API has no text search.
+  const languages = { line: "Line", lua: "Lua", ...request.verb !== "SEARCH" && { aws: "AWS CLI", python: "Python", javascript: "JavaScript" } };
+  const language = segments("Language", languages, lastLanguage in languages ? lastLanguage : "line", draw);
   function draw() {
     const written = WRITERS[(lastLanguage = language.value())](request);
     fill(text, written);

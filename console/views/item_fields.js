@@ -4,7 +4,7 @@ import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { FieldError, button, input, select } from "../lib/forms.js";
 import { columnsOf } from "../lib/grid.js";
-import { TYPE_NAMES, attribute, editableText, fromTyped, isObject, isTyped, mapValues, parseInput, parseJson, parseValue, toJson, typeOf } from "../lib/values.js";
+import { TYPE_NAMES, attribute, editableText, fromTyped, isObject, isTyped, mapValues, parseInput, parseJson, parseValue, textOf, toJson, typeOf } from "../lib/values.js";
 
 /** @typedef {import("../lib/values.js").Item} Item */
 /** @typedef {import("../lib/values.js").Type} Type */
@@ -149,11 +149,13 @@ export function jsonFields(item, { keys, readonly }) {
   return {
     element: h("div", { class: "field" }, text, h("p", { class: "hint" }, 'A set is written {"$set": ["a", "b"]}, and a binary value {"$binary": "base64"}.',
       " DynamoDB's typed JSON works too.")),
-    read() {
+    read(isDraft) {
       try {
         const value = parseInput(text.value);
-        if (isObject(value)) return plainItem(value, keys[0].name);
-        throw new Error("An item is a JSON object.");
+        if (!isObject(value)) throw new Error("An item is a JSON object.");
+        const item = plainItem(value, keys[0].name), lacking = keys.find(({ name }) => textOf(attribute(item, name) ?? "") === "");
+        if (lacking && !isDraft) throw new Error(`The key attribute ${lacking.name} needs a value.`);
+        return item;
       } catch (error) {
         throw new FieldError(text, /** @type {Error} */ (error).message);
       }

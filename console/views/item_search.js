@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 // The fields that describe a query or a scan.
-import { isSearched, keysOf } from "../lib/catalog.js";
+import { canBeConsistent, isSearched, keysOf } from "../lib/catalog.js";
 import { fill, h, uniqueId } from "../lib/dom.js";
 import { FieldError, button, checkbox, choice, field, input, segments, select } from "../lib/forms.js";
-import { TESTS, asLine } from "../lib/requests.js";
-import { TYPE_NAMES, membersOf, parseValue, textOf, typeOf } from "../lib/values.js";
+import { TESTS } from "../lib/requests.js";
+import { TYPE_NAMES, isBase64, isNumber, membersOf, parseValue, textOf, typeOf } from "../lib/values.js";
 
 /** @typedef {import("../lib/requests.js").Request} Request */
 /** @typedef {import("../lib/requests.js").Term} Term */
@@ -12,8 +12,6 @@ import { TYPE_NAMES, membersOf, parseValue, textOf, typeOf } from "../lib/values
 
 const KEY_TESTS = ["=", "<", "<=", ">", ">=", "between", "begins"];
 const FILTER_TYPES = /** @type {Type[]} */ (["S", "N", "B", "BOOL", "NULL"]);
-/** Text that could also be a number or a boolean. */
-const AMBIGUOUS = /^(true|false|-?(0|[1-9]\d*)(\.\d+)?)$/;
 const LEARNED_MAX = 1000;
 const PATH = /^[^.[\]]+(\.[^.[\]]+|\[\d+\])+$/;
 
@@ -80,8 +78,16 @@ function learnPaths(paths, path, value) {
   }
 }
 
-/** @param {Set<Type> | undefined} types */
-const onlyType = (types) => (types?.size === 1 ? [...types][0] : undefined);
+/**
+ * The type that a text can stand for besides a string. Many words are base64, so they count as binary only where such values were seen.
+ * @param {string} text @param {boolean} hasBinary @returns {Type | undefined}
+ */
+function otherTypeOf(text, hasBinary) {
+  if (isNumber(text)) return "N";
+  if (text === "true" || text === "false") return "BOOL";
+  if (text === "null") return "NULL";
+  return hasBinary && text !== "" && isBase64(text) ? "B" : undefined;
+}
 
 /**
  * @param {{ seen: Learned, paths: Learned }} learned the attributes of the items so far, and the paths inside them
@@ -93,22 +99,21 @@ function filterRow({ seen, paths }, list, remove, term) {
   const types = Object.fromEntries(FILTER_TYPES.map((one) => [one, TYPE_NAMES[one]]));
   const type = select({ "": "Any type", ...types }, term?.values.length && !term.loose ? typeOf(term.values[0]) : "", { "aria-label": "Type of the value" });
   const test = testSelect([...TESTS.keys()], term?.test, "Comparison"), { elements, first, read, texts } = operandFields(test, "Value", term);
-  let isTypeChosen = false;
-  /** Proposes the type that all items so far have. A set or a list is searched for one of its members. */
-  function proposeType() {
-    const path = name.value.replace(/\[\d+\]/g, "[0]"), own = onlyType(seen.get(name.value) ?? paths.get(path));
-    const known = (own === "L" ? onlyType(paths.get(`${path}[0]`)) : own)?.replace(/^([SNB])S$/, "$1");
-    if (!isTypeChosen) type.value = known && known in types ? known : "";
+  /** A set or a list is searched for one of its members. */
+  function hasBinary() {
+    const path = name.value.replace(/\[\d+\]/g, "[0]");
+    return [seen.get(name.value), paths.get(path), paths.get(`${path}[0]`)].some((known) => known?.has("B") || known?.has("BS"));
   }
   /** Without a type, 10115 stands for both the number and the string. These have different orders, so a range needs a type. */
   function readValues() {
     if (type.value) return { values: read(/** @type {Type} */ (type.value)) };
-    if (test.value === "begins" || !texts().some((text) => AMBIGUOUS.test(text))) return { values: read("S") };
-    if (!TESTS.get(test.value)?.joins) throw new FieldError(type, `Choose the type of ${name.value}, because numbers and strings are ordered differently.`);
-    return { values: read(/\d/.test(first.value) ? "N" : "BOOL"), loose: true };
+    const { joins } = TESTS.get(test.value) ?? {}, wasBinary = term?.loose && term.name === name.value && typeOf(term.values[0]) === "B";
+    const other = texts().map((text) => otherTypeOf(joins ? text : text.trim(), wasBinary || hasBinary())).find(Boolean);
+    if (!other || (test.value === "begins" && other !== "B")) return { values: read("S") };
+    if (!joins) throw new FieldError(type, `Choose the type of ${name.value}, because this value can be a ${TYPE_NAMES[other].toLowerCase()} or a string.`);
+    return { values: read(other), loose: true };
   }
-  const name = input(term?.name, { list, placeholder: "Name, or Address.City", oninput: proposeType });
-  type.addEventListener("change", () => (isTypeChosen = true));
+  const name = input(term?.name, { list, placeholder: "Name, or Address.City" });
   return {
     element: h("div", { class: "fields", role: "group", "aria-label": "Filter" }, field("Filter by attribute", name), test, elements, type,
       button("Remove", remove, { kind: "quiet", name: "Remove the filter" })),
@@ -155,7 +160,7 @@ export function searchFields(table, first, actions) {
     });
     fill(keys, keyRows.map((row) => row.element));
     keys.hidden = descendingChoice.hidden = !isQuery;
-    consistentChoice.hidden = Boolean(index() && table.indexes[source.value.slice(1)].partition_key);
+    consistentChoice.hidden = !canBeConsistent(table, index());
   }
 
   /** @param {Term} [term] */
@@ -184,15 +189,6 @@ export function searchFields(table, first, actions) {
     element: [h("div", { class: "actions" }, verb.element, source, descendingChoice, consistentChoice, add, h("div", { class: "actions push" }, actions)), keys, filters, names],
 
     read,
-
-    /** The search as a line, or undefined while a field has a mistake. */
-    written() {
-      try {
-        return asLine(read());
-      } catch {
-        return undefined;
-      }
-    },
 
     /** Where the server's messages belong. With several rows, it is not known which one is meant. @returns {[RegExp, HTMLElement | undefined][]} */
     suspects: () => [

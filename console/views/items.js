@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The items of a table, a page at a time, at `#/items/TABLE`. The address also has the search, the page and the open item.
-import { denial, importLater, line } from "../lib/api.js";
-import { keysOf, withTable } from "../lib/catalog.js";
+import { denial, importLater, line, session } from "../lib/api.js";
+import { canBeConsistent, keysOf, withTable } from "../lib/catalog.js";
 import { announce, fill, h, heading } from "../lib/dom.js";
 import { count, duration, plural } from "../lib/format.js";
 import { blame, button, choice, form, select } from "../lib/forms.js";
@@ -12,11 +12,13 @@ import { empty, load, problem } from "../lib/states.js";
 import { attribute, isObject, parseJson, pick, toJson } from "../lib/values.js";
 import { columnSettings } from "./item_columns.js";
 import { searchFields } from "./item_search.js";
+import { PAGE_HITS, hitTable, readHits, textFields, textIndexesOf } from "./item_text_search.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
 /** @typedef {import("../lib/requests.js").Request} Request */
 /** @typedef {import("../lib/values.js").Item} Item */
-/** @typedef {{ items: Item[], next?: Item, scanned: number, units: number, ms: number }} Page */
+/** @typedef {{ items: Item[], next?: Request["after"], scanned: number, units: number, ms: number }} Page */
+/** @typedef {ReturnType<typeof searchFields> | ReturnType<typeof textFields>} Fields */
 
 const PAGE_SIZES = [25, 50, 100, 250];
 const DEFAULT_PAGE_SIZE = 50;
@@ -34,8 +36,6 @@ const importExport = () => importLater("views/item_export.js");
 const importDeletion = () => importLater("views/item_deletion.js");
 /** @returns {Promise<typeof import("./item_nearest.js")>} */
 const importNearest = () => importLater("views/item_nearest.js");
-/** @returns {Promise<typeof import("./item_text_search.js")>} */
-const importTextSearch = () => importLater("views/item_text_search.js");
 
 /** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
 function fromAddress(table, query) {
@@ -48,19 +48,24 @@ function fromAddress(table, query) {
     throw new Error(`The parameter ${name} of this address is malformed.`);
   };
   const areTerms = (/** @type {any[]} */ terms) => terms.every(({ name, test, values }) => typeof name === "string" && TESTS.has(test) && Array.isArray(values));
-  const index = query.get("index") || undefined, where = json("where", areTerms);
+  const index = query.get("index") || undefined, where = json("where", areTerms), text = query.get("text"), item = json("item", isObject);
   keysOf(table, index); // fails for an unknown index
+  if (text) {
+    if (!textIndexesOf(table).includes(index ?? "")) throw new Error("This address has a text to find, but names no text index.");
+    const limit = json("size", (size) => Number.isInteger(size) && size > 0) ?? DEFAULT_PAGE_SIZE;
+    return { request: { verb: "SEARCH", table: table.table, index, text, allWords: query.has("all"), where, limit }, item };
+  }
   const request = {
     verb: /** @type {Request["verb"]} */ (where ? "QUERY" : "SCAN"), table: table.table, index, where, filter: json("filter", areTerms), after: json("after", isObject),
     limit: PAGE_SIZES.find((size) => String(size) === query.get("size")) ?? DEFAULT_PAGE_SIZE,
     descending: query.has("descending"), consistent: query.has("consistent"),
   };
-  return { request, item: json("item", isObject) };
+  return { request, item };
 }
 
 /** @param {Request} request @param {Item} [item] the key of the open item, which is empty for a new one */
-const addressOf = ({ table, index, where, filter, after, limit, descending, consistent }, item) => address(["items", table], {
-  index, where: where?.length ? toJson(where) : "", filter: filter?.length ? toJson(filter) : "", descending: descending ? "1" : "",
+const addressOf = ({ table, index, text, allWords, where, filter, after, limit, descending, consistent }, item) => address(["items", table], {
+  index, text, all: allWords ? "1" : "", where: where?.length ? toJson(where) : "", filter: filter?.length ? toJson(filter) : "", descending: descending ? "1" : "",
   consistent: consistent ? "1" : "", size: limit === DEFAULT_PAGE_SIZE ? "" : String(limit), after: after && toJson(after), item: item && toJson(item),
 });
 
@@ -90,6 +95,15 @@ async function readPage(request, position, signal) {
 /** @param {Item} key */
 const labelOf = (key) => toJson(Object.values(key)).slice(1, -1);
 
+/** The search that the fields show, as a line. Undefined while one has a mistake. @param {Fields} fields */
+function written(fields) {
+  try {
+    return asLine(fields.read());
+  } catch {
+    return undefined;
+  }
+}
+
 /** @param {Request} request @param {Page} page */
 function noItems({ verb, index, filter, after }, { next, scanned }) {
   if (next) return empty(`No match in ${plural(scanned, "item")} so far`, h("p", {}, "Next goes on with the search."));
@@ -104,7 +118,7 @@ function showItems(table, { query, signal }) {
   const results = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
   const showError = (/** @type {unknown} */ error) => void announce(errors, problem(error));
   let request = start.request, isEditing = false;
-  /** Where the pages before this one began, with null for the first. @type {(Item | null)[]} */
+  /** Where the pages before this one began, with null for the first. @type {(Request["after"] | null)[]} */
   let earlier = parseJson(history.state?.earlier ?? "[]");
   const rememberPage = () => remember(addressOf(request), { state: { earlier: toJson(earlier) } });
   const columns = columnSettings(name), denied = denial("write", name);
@@ -117,8 +131,7 @@ function showItems(table, { query, signal }) {
     results.querySelector(".scroller")?.scrollTo(scrollLeft, scrollTop);
   }
 
-  /** An eventually consistent read could miss the write that was just made. */
-  const showWritten = () => signal.aborted || inPlace(() => refresh(!(request.index && table.indexes[request.index].partition_key)));
+  const showWritten = () => signal.aborted || inPlace(() => refresh(true));
 
   /** @param {Item} key empty for a new item */
   async function edit(key) {
@@ -135,7 +148,7 @@ function showItems(table, { query, signal }) {
   function withAllResults(open) {
     fill(errors);
     if (results.hasAttribute("aria-busy")) return showError("The search is still running. Wait for its results.");
-    return search.written() === searched ? open().catch(showError) : showError("The search above has changed since these results were read. Run it first.");
+    return written(searched.fields) === searched.line ? open().catch(showError) : showError("The search above has changed since these results were read. Run it first.");
   }
 
   /** A checkbox for each item, and the buttons that delete. @param {Item[]} items */
@@ -156,7 +169,7 @@ function showItems(table, { query, signal }) {
         hasVectors && chosen.length === 1 && button("Nearest items", showNearest, { kind: "quiet" }));
     }
     draw();
-    return { boxes, controls: [choice("Select this page", all), action] };
+    return { box: (/** @type {Item} */ item) => h("label", { class: "selector" }, boxes.get(item)), controls: [choice("Select this page", all), action] };
   }
 
   /** @param {Item[]} items @param {string[]} first the leading columns */
@@ -168,10 +181,7 @@ function showItems(table, { query, signal }) {
       // Voice control finds a link by its visible text, which in an index is not the item's key.
       const key = pick(item, keys), text = value?.textContent ?? "", label = `Open ${labelOf(key)}${labelOf(key).includes(text) ? "" : `, ${text}`}`;
       const onclick = (/** @type {MouseEvent} */ event) => event.ctrlKey || event.metaKey || event.shiftKey || (event.preventDefault(), edit(key));
-      return [
-        selected && h("label", { class: "selector" }, selected.boxes.get(item)),
-        h("a", { href: addressOf(request, key), onclick, "aria-label": label }, value),
-      ];
+      return [selected?.box(item), h("a", { href: addressOf(request, key), onclick, "aria-label": label }, value)];
     };
     const onclick = (/** @type {MouseEvent} */ event) => {
       const target = /** @type {Element} */ (event.target);
@@ -188,13 +198,21 @@ function showItems(table, { query, signal }) {
     return h("div", { class: "stack item-grid" }, h("div", { class: "actions" }, selected?.controls, h("div", { class: "push" }, chooser)), element);
   }
 
+  /** @param {Partial<Request>} change */
+  function turn(change) {
+    request = { ...request, ...change };
+    rememberPage();
+    return refresh();
+  }
+
+  /** @param {Item[]} items those on the screen */
+  const exportButtons = (items) => [
+    button("Copy as…", () => withAllResults(async () => (await importExport()).showRequest(request)), { kind: "quiet" }),
+    button("Download", () => withAllResults(async () => (await importExport()).download(table, request, items)), { kind: "quiet" }),
+  ];
+
   /** @param {Page} page */
   function toolbar({ items, next, scanned, units, ms }) {
-    const turn = (/** @type {Partial<Request>} */ change) => {
-      request = { ...request, ...change };
-      rememberPage();
-      return refresh();
-    };
     const size = select(Object.fromEntries(PAGE_SIZES.map((n) => [n, `${n} a page`])), String(request.limit),
       { "aria-label": "Items on a page", class: "page-size", onchange: () => turn({ limit: Number(size.value) }) });
     const pager = (/** @type {string} */ label, /** @type {unknown} */ isPossible, /** @type {() => unknown} */ onclick) =>
@@ -202,31 +220,46 @@ function showItems(table, { query, signal }) {
     return h("div", { class: "actions" },
       h("p", { class: "muted", role: "status" }, [plural(items.length, "item"), scanned > items.length && `${count(scanned)} scanned`,
         plural(units, "read unit"), duration(ms)].filter(Boolean).join(" · ")),
-      h("div", { class: "actions push" },
-        button("Copy as…", () => withAllResults(async () => (await importExport()).showRequest(request)), { kind: "quiet" }),
-        button("Download", () => withAllResults(async () => (await importExport()).download(table, request, items)), { kind: "quiet" }),
-        size,
+      h("div", { class: "actions push" }, exportButtons(items), size,
         pager(request.after && earlier.length === 0 ? "First" : "Previous", request.after, () => turn({ after: earlier.pop() ?? undefined })),
         pager("Next", next, () => (earlier.push(request.after ?? null), turn({ after: next })))));
   }
 
-  /** @param {boolean} [consistent] @param {(error: any) => undefined} [onError] @returns {Promise<void>} */
-  function refresh(consistent = false, onError) {
+  /** @param {boolean} followsWrite */
+  async function showPage(followsWrite) {
     const first = [...new Set([...keysOf(table, request.index).all.map((key) => key.name), ...keys])];
-    return load(results, signal, async () => {
-      const page = await readPage({ ...request, consistent: consistent || request.consistent }, first, signal).catch(onError);
-      if (!page) return null;
-      search.learn(page.items);
-      return [toolbar(page), page.items.length > 0 ? itemGrid(page.items, first) : h("div", { class: "card" }, noItems(request, page))];
-    }, { keep: true });
+    const page = await readPage({ ...request, consistent: request.consistent || (followsWrite && canBeConsistent(table, request.index)) }, first, signal);
+    search.learn(page.items);
+    return [toolbar(page), page.items.length > 0 ? itemGrid(page.items, first) : h("div", { class: "card" }, noItems(request, page))];
   }
 
-  const search = searchFields(table, request, button("Run", "submit", { kind: "primary" }));
-  /** What the form showed when its search was run. */
-  let searched = search.written();
-  const searchForm = form(search.element, null, async () => {
-    request = { ...search.read(), limit: request.limit };
-    searched = search.written();
+  /** @param {boolean} followsWrite */
+  async function showHits(followsWrite) {
+    const found = request;
+    if (followsWrite && session.server.clustered) await line("SYNC", { signal });
+    const { hits, hasMore } = await readHits(table, found, signal), items = hits.map((hit) => hit.item);
+    if (hits.length === 0) return h("div", { class: "card" }, empty("No item has these words"));
+    const selected = denied ? undefined : selection(items);
+    const firstCell = (/** @type {Item} */ item) => {
+      const key = pick(item, keys);
+      return [selected?.box(item), button(labelOf(key), () => edit(key), { kind: "quiet", name: `Open ${labelOf(key)}` })];
+    };
+    return h("section", { class: "stack hits", "aria-label": "Hits of the text search" },
+      h("div", { class: "actions" }, h("p", { class: "muted", role: "status" }, `${plural(hits.length, "hit")} for ${found.text}`),
+        h("div", { class: "actions push" }, exportButtons(items))),
+      h("div", { class: "stack item-grid" }, h("div", { class: "actions" }, selected?.controls), hitTable(table, found, hits, firstCell)),
+      hasMore && h("div", {}, button("More hits", () => inPlace(() => turn({ limit: hits.length + PAGE_HITS })))));
+  }
+
+  /** @param {boolean} [followsWrite] then an eventually consistent read could miss it @param {(error: any) => undefined} [onError] @returns {Promise<void>} */
+  function refresh(followsWrite = false, onError) {
+    return load(results, signal, () => (request.verb === "SEARCH" ? showHits : showPage)(followsWrite).catch(onError), { keep: true });
+  }
+
+  /** @param {string} label @param {Fields} fields @param {() => number | undefined} limit */
+  const searchCard = (label, fields, limit) => h("section", { class: "card search", "aria-label": label }, form(fields.element, null, async () => {
+    request = { ...fields.read(), limit: limit() };
+    searched = { fields, line: written(fields) };
     earlier = [];
     rememberPage();
     fill(errors);
@@ -235,16 +268,21 @@ function showItems(table, { query, signal }) {
       if (!/^(Validation|Serialization)/.test(error.code)) throw error;
       refusal = error;
     });
-    if (refusal) blame(search.suspects())(refusal);
-  });
-  const textSearch = h("div", { hidden: true });
-  if (Object.values(table.indexes ?? {}).some((index) => index.text)) {
-    importTextSearch().then(({ textSearchCard }) => textSearch.replaceWith(textSearchCard(table, edit, signal)), showError);
-  }
+    if (refusal) blame(fields.suspects())(refusal);
+  }));
+
+  const startsWithText = request.verb === "SEARCH";
+  const search = searchFields(table, startsWithText ? { verb: "SCAN", table: name } : request, button("Run", "submit", { kind: "primary" }));
+  const textSearch = textIndexesOf(table).length > 0 && textFields(table, startsWithText ? request : undefined);
+  const firstFields = (startsWithText && textSearch) || search;
+  /** The form that has found the results, and what it showed then. */
+  let searched = { fields: firstFields, line: written(firstFields) };
   refresh().then(() => void (start.item && !signal.aborted && edit(start.item)));
   return [
     heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit({}), { denied })),
-    textSearch, h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,
+    textSearch && searchCard("Text search", textSearch, () => PAGE_HITS),
+    searchCard("Search", search, () => (request.verb === "SEARCH" ? DEFAULT_PAGE_SIZE : request.limit)),
+    errors, results,
   ];
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The jobs of all modules, at `#/live?tab=jobs`.
-import { askThisNode, denial, line, session } from "../lib/api.js";
+import { denial, line, session } from "../lib/api.js";
+import { NAME_ORDER } from "../lib/catalog.js";
 import { announce, badge, card, dataTable, fill, h, toast } from "../lib/dom.js";
 import { count, time } from "../lib/format.js";
 import { button } from "../lib/forms.js";
@@ -21,24 +22,26 @@ export function showJobs(signal) {
     await jobs.refresh();
   }
 
-  /** @param {[string, any]} entry */
-  const row = ([name, job]) => [
+  /** @param {Record<string, any>} job */
+  const row = ({ name, ...job }) => [
     name,
     job.running ? badge("running", "accent") : job.paused ? badge("paused", "warn") : job.last_error ? badge("failed", "bad") : badge("idle"),
-    count(job.runs), count(job.failures), job.last_due && time(job.last_due * 1000), job.next_at && time(job.next_at * 1000),
+    count(job.runs), count(job.failures_in_a_row ?? 0), job.last_due && time(job.last_due * 1000), job.next_at && time(job.next_at * 1000),
     job.last_error && h("p", { class: "failure" }, job.last_error),
     job.running ? button("Stop", () => send(`JOB ${name} STOP`, `${name} has stopped.`), { kind: "quiet", name: `Stop ${name}` })
       : button("Run", () => send(`JOB ${name}`, `${name} has run.`), { kind: "quiet", name: `Run ${name} now` }),
   ];
 
-  const columns = ["Name", "State", { title: "Runs", number: true }, { title: "Failures", number: true }, "Last due", "Next", "Last error", "Action"];
-  const read = async () => {
-    const { result: stats } = await askThisNode("STATS", signal);
-    return { all: Object.entries(stats.jobs ?? {}), isElsewhere: session.server.clustered && stats.role !== "leader" };
-  };
-  const jobs = refreshing(signal, POLL_MS, read, ({ all, isElsewhere }) => [
-    isElsewhere && h("p", { class: "notice" }, `Jobs run on the cluster's leader, which in a ring is that of g0. Runs and failures are counted on ${session.server.node}, and only the nodes of g0 list the jobs.`),
-    all.length > 0 ? dataTable("Jobs", columns, all.map(row)) : empty("This node has no jobs", h("p", {}, "A Lua module's jobs run on a schedule.")),
+  const columns = ["Name", "State", { title: "Runs", number: true }, { title: "Failures in a row", number: true }, "Last due", "Next", "Last error", "Action"];
+  /** @param {AbortSignal} inTime */
+  async function read(inTime) {
+    const { rows, result } = await line("PROBLEMS JOBS", { signal: inTime });
+    if (result.incomplete) throw new Error(`The state of the jobs is unknown, because ${result.incomplete}.`);
+    return rows.sort((a, b) => NAME_ORDER.compare(a.name, b.name));
+  }
+  const jobs = refreshing(signal, POLL_MS, read, (all) => all.length === 0 ? empty("There are no jobs", h("p", {}, "A Lua module's jobs run on a schedule.")) : [
+    dataTable("Jobs", columns, all.map(row)),
+    h("p", { class: "hint" }, session.server.clustered ? `The jobs run on ${all[0].node}, and the runs are those since its start.` : "The runs are those since the server's start."),
   ]);
   return card("Jobs", null, errors, jobs.element);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // What goes on in a table, at `#/live/TABLE`: its triggers, migrations, errors and stream.
 import { denial, line } from "../lib/api.js";
-import { describe, withTable } from "../lib/catalog.js";
+import { NAME_ORDER, describe, withTable } from "../lib/catalog.js";
 import { badge, card, dataTable, h, heading } from "../lib/dom.js";
 import { count, duration, plural, time } from "../lib/format.js";
 import { refreshing } from "../lib/refreshing.js";
@@ -23,7 +23,7 @@ const numbers = (...titles) => titles.map((title) => ({ title, number: true }));
 
 /** @param {string} table @param {State} state */
 function triggerCard(table, { triggers = {}, declared = {} }) {
-  const rows = Object.entries(triggers).map(([name, { paused, omitted, waiting, lag_records, lag_ms, records, failures, dead_letters }]) => [
+  const rows = Object.entries(triggers).sort(([a], [b]) => NAME_ORDER.compare(a, b)).map(([name, { paused, omitted, waiting, lag_records, lag_ms, records, failures, dead_letters }]) => [
     name,
     paused ? [badge("paused", "warn"), omitted && h("p", { class: "hint" }, OMITTED)] : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
     lag_records === undefined ? "unknown" : lag_records > 0 ? `${plural(lag_records, "record")}, ${duration(lag_ms)}` : "none",
@@ -45,16 +45,22 @@ function migrationCard({ migration_state = {}, migration, items }) {
   return rows.length > 0 && card("Migrations", null, dataTable("Migrations", ["Name", "State", "Progress", "Error"], rows));
 }
 
-/** The server counts one error once for each of its effects, such as a failed run and a dead letter. These share a row. @param {State} state */
+/** The line of a module at which an error arose, if its message names one. @param {{ error: string }} entry */
+const placeOf = ({ error }) => /^[^:]*:\d+(?=:)/.exec(error)?.[0] ?? "";
+
+/** The server counts a function's errors by their line and their effect, and keeps only the latest message. The effects share a row. @param {State} state */
 function errorCard({ errors = [] }) {
-  /** @type {Map<string, any[]>} */
-  const groups = new Map();
-  for (const one of errors) groups.set(`${one.function} ${one.error}`, [...(groups.get(`${one.function} ${one.error}`) ?? []), one]);
-  const rows = [...groups.values()].map((group) => [
-    group[0].function, h("p", { class: "failure" }, group[0].error),
-    group.map(({ event, times }) => h("p", {}, `${count(times)} × ${event}`)), time(1000 * Math.max(...group.map((one) => one.last_at))),
-  ]);
-  return rows.length > 0 && card("Errors of Lua functions", null, dataTable("Errors", ["Function", "Error", "Effect", "Last"], rows));
+  const groups = Map.groupBy(/** @type {any[]} */ (errors), (one) => `${one.function} ${placeOf(one)}`);
+  const rows = [...groups.values()].map((group) => {
+    const latest = group.reduce((a, b) => (b.last_at > a.last_at ? b : a));
+    return [
+      latest.function, h("p", { class: "failure" }, latest.error),
+      [group.map(({ event, times }) => h("p", {}, `${count(times)} × ${event}`)),
+        h("p", { class: "hint" }, `with any message, ${placeOf(latest) ? `at ${placeOf(latest)}` : "at no known line"}`)],
+      time(1000 * latest.last_at),
+    ];
+  });
+  return rows.length > 0 && card("Errors of Lua functions", null, dataTable("Errors", ["Function", "Latest error", "All errors", "Last"], rows));
 }
 
 /** @param {Description} table @param {import("../lib/route.js").View} view */
@@ -62,9 +68,9 @@ function showTable(table, view) {
   const { path, query, signal } = view, name = table.table, stream = h("div", { class: "stack" });
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("This key cannot read the table", h("p", {}, denial("read", name))))];
   if (path[1]) return showDeadLetters(name, path[1], view);
-  const read = async () => {
-    const { module, triggers, migration, errors, counts_incomplete } = (await line(`STATS ${name}`, { signal })).result;
-    const { triggers: declared, migration_state, items } = module ? await describe(name, signal) : table; // a RELOAD can change these
+  const read = async (/** @type {AbortSignal} */ inTime) => {
+    const { module, triggers, migration, errors, counts_incomplete } = (await line(`STATS ${name}`, { signal: inTime })).result;
+    const { triggers: declared, migration_state, items } = module ? await describe(name, inTime) : table; // a RELOAD can change these
     return { triggers, migration, errors, counts_incomplete, declared, migration_state, items: migration_state && items };
   };
   const work = refreshing(signal, POLL_MS, read, (state) => [

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Plots what lib/metrics.js has sampled.
-import { card, fill, h, loadFile } from "../lib/dom.js";
+import { loadFile } from "../lib/api.js";
+import { card, fill, h } from "../lib/dom.js";
 import { bytes, count, time } from "../lib/format.js";
 import { latency, perSecond, samples } from "../lib/metrics.js";
 import { problem } from "../lib/states.js";

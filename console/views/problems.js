@@ -56,6 +56,6 @@ export function showProblems(signal) {
     fill(toggle, `${log.hidden ? "Show" : "Hide"} the scripts' log`);
     if (!log.hidden) load(log, signal, () => readLog(signal));
   });
-  const read = () => line("PROBLEMS", { signal }).then(({ rows, result }) => ({ rows, end: result }));
+  const read = (/** @type {AbortSignal} */ inTime) => line("PROBLEMS", { signal: inTime }).then(({ rows, result }) => ({ rows, end: result }));
   return card("Problems", toggle, refreshing(signal, POLL_MS, read, drawProblems).element, log);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Shows the current result of a procedure, by one live read after another.
-import { ApiError, line, onConnection, session } from "../lib/api.js";
+import { ApiError, isOutage, line, onConnection, session, withDeadline } from "../lib/api.js";
 import { fill, h, reveal } from "../lib/dom.js";
 import { button } from "../lib/forms.js";
 import { poll } from "../lib/states.js";
@@ -8,8 +8,9 @@ import { toJson } from "../lib/values.js";
 import { showReply } from "./workbench_results.js";
 
 const WAIT_MS = 25_000;
+const ANSWER_MS = WAIT_MS + 15_000;
 const PAUSE_MS = 100;
-const TRANSIENT = /^(NotLeader|ServiceUnavailable|InternalServerError|TransactionConflict|RequestLimitExceeded|ProvisionedThroughput|HTTP 5)/;
+const BUSY = /^(TransactionConflict|RequestLimitExceeded|ProvisionedThroughput)/;
 
 /**
  * @param {HTMLElement} target
@@ -26,7 +27,8 @@ export function follow(target, text, viewSignal) {
     fill(state, h("span", { class: "muted" }, "No longer following."));
   }
   async function read() {
-    const { result: { version, result, refusal }, ms } = await line(`${text} SEEN ${toJson(seen)} WAIT ${WAIT_MS}`, { signal });
+    const request = `${text} SEEN ${toJson(seen)} WAIT ${WAIT_MS}`;
+    const { result: { version, result, refusal }, ms } = await line(request, { signal: withDeadline(signal, ANSWER_MS) });
     if (version === seen) return;
     const isFirst = !reply.hasChildNodes();
     seen = version;
@@ -46,7 +48,7 @@ export function follow(target, text, viewSignal) {
   poll(signal, PAUSE_MS, read, (error) => {
     seen = ""; // so that the next result replaces the error
     showReply(reply, statement, () => Promise.reject(error)).then(() => signal.aborted && reveal(target));
-    if (!(error instanceof ApiError && TRANSIENT.test(error.code))) stop();
+    if (!isOutage(error) && !(error instanceof ApiError && BUSY.test(error.code))) stop();
   });
   return stop;
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 // The procedures of all modules, and a form that calls one, at `#/procedures/NAME`.
-import { denial, isLost, session } from "../lib/api.js";
+import { denial, session } from "../lib/api.js";
 import { listProcedures } from "../lib/catalog.js";
 import { card, dataTable, fill, h, heading, reveal } from "../lib/dom.js";
+import { actOnce, doubts } from "../lib/doubts.js";
 import { FieldError, button, field, form, input } from "../lib/forms.js";
 import { address } from "../lib/route.js";
 import { blankOf, rulesOf } from "../lib/schema.js";
@@ -18,6 +19,15 @@ const BLANKS = { S: "", N: 0, B: { $binary: "" }, BOOL: false, NULL: null, L: []
 
 /** A page on plain HTTP has no `crypto.randomUUID`. */
 const randomToken = () => crypto.getRandomValues(new Uint32Array(3)).join("-");
+
+const inDoubt = () => h("p", { class: "notice warn" },
+  "This call may have run. Call it again with the same arguments to get its result. Within ten minutes, it will not run twice.");
+
+/** @param {Procedure} procedure */
+function blankArguments({ args = {}, args_schema }) {
+  const required = Object.entries(args).filter(([, type]) => !type.endsWith("?"));
+  return toJson(args_schema ? blankOf(args_schema) : Object.fromEntries(required.map(([argument, type]) => [argument, BLANKS[type]])), "");
+}
 
 /** @param {Procedure} procedure */
 function showArguments({ args }) {
@@ -40,10 +50,11 @@ function showList(procedures, chosen) {
 
 /** @param {Procedure} procedure @param {HTMLElement} replies @param {AbortSignal} signal */
 function callForm(procedure, replies, signal) {
-  const required = Object.entries(procedure.args ?? {}).filter(([, type]) => !type.endsWith("?"));
-  const name = input(procedure.name), token = input("", { placeholder: "automatic" });
-  const args = h("textarea", { rows: 6, spellcheck: "false", autofocus: procedure.name !== "" },
-    toJson(procedure.args_schema ? blankOf(procedure.args_schema) : Object.fromEntries(required.map(([argument, type]) => [argument, BLANKS[type]])), ""));
+  /** What the fields had for the last call with an unknown outcome, so that it can be repeated after the view was left. */
+  const left = doubts().findLast(({ note }) => note.fields?.name === procedure.name)?.note.fields;
+  const name = input(procedure.name), token = input(left?.token, { placeholder: "automatic" });
+  const args = h("textarea", { rows: 6, spellcheck: "false", autofocus: procedure.name !== "" }, left?.args ?? blankArguments(procedure));
+  if (left) fill(replies, inDoubt());
   function readArguments() {
     try {
       return toJson(membersOf(parseValue("M", args.value.trim() || "{}")));
@@ -62,16 +73,14 @@ function callForm(procedure, replies, signal) {
     stopFollowing();
     stopFollowing = follow(replies, text, signal);
   }
-  /** The last call, if its reply was lost. A repeat has the same token, so it cannot write again. @type {{ text: string, token: string } | undefined} */
-  let unanswered;
   async function call() {
-    const text = readCall(), reply = h("section", { class: "card reply" });
-    const sent = { text, token: token.value || (unanswered?.text === text ? unanswered.token : randomToken()) };
+    const text = readCall(), request = `${text} ${token.value}`, reply = h("section", { class: "card reply" });
+    const note = { token: token.value || randomToken(), fields: { name: name.value.trim(), args: args.value, token: token.value } };
     stopFollowing();
     fill(replies, reply);
-    const error = await showReply(reply, { text, title: text, keys: [] }, () => runLine(`${text} TOKEN ${toJson(sent.token)} ELSE REFUSAL`, signal));
-    unanswered = isLost(error) ? sent : undefined;
-    if (unanswered) reply.append(h("p", {}, "Call it again with the same arguments to get its result. Within ten minutes, it will not run twice."));
+    await showReply(reply, { text, title: text, keys: [] }, () =>
+      actOnce(request, () => note, (sent) => runLine(`${text} TOKEN ${toJson(sent.token)} ELSE REFUSAL`, signal)));
+    if (doubts().some((doubt) => doubt.request === request)) reply.append(inDoubt());
     reveal(reply);
   }
   const rules = [...rulesOf(procedure.args_schema, ""), ...rulesOf(procedure.result_schema, "(result)")];

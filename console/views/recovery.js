@@ -3,8 +3,9 @@
 import { denial, line, may, now, session } from "../lib/api.js";
 import { checkedName, describe, listTables } from "../lib/catalog.js";
 import { badge, card, dataTable, h, heading, toast } from "../lib/dom.js";
+import { actOnce } from "../lib/doubts.js";
 import { count, exactTime, plural, time } from "../lib/format.js";
-import { FieldError, blame, button, checkbox, choice, confirmByName, field, formDialog, input, select } from "../lib/forms.js";
+import { FieldError, blame, button, checkbox, choice, confirmByName, field, formDialog, input, nameIn, select } from "../lib/forms.js";
 import { refreshing } from "../lib/refreshing.js";
 import { address, go } from "../lib/route.js";
 import { empty, load } from "../lib/states.js";
@@ -21,11 +22,8 @@ const ACTIONS = { title: h("span", { class: "unseen" }, "Actions"), number: true
 /** A restore needs `admin` on the new table, whose name is not known yet. @param {string} table */
 const restoreDenial = (table) => denial("read", table) || (session.permissions?.admin.length ? "" : denial("admin"));
 
-/** A name must stay one word of its request. The server checks the rest. @param {HTMLInputElement} control */
-function nameIn(control) {
-  if (!/^\S+$/.test(control.value.trim())) throw new FieldError(control, "Give a name without spaces.");
-  return control.value.trim();
-}
+/** The server names times in UTC. @param {string} message */
+const inLocalTime = (message) => message.replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (utc) => exactTime(Date.parse(utc)));
 
 /**
  * @param {string} table
@@ -52,11 +50,24 @@ function restore(table, { backup, window }) {
       const hasTime = window && !latest.checked, target = nameIn(name);
       if (hasTime && Number.isNaN(chosenMs())) throw new FieldError(at, "Give a date and a time.");
       await line(`RECOVERY RESTORE ${table} AS ${target}${backup ? ` BACKUP ${backup.id}` : ""}${hasTime ? ` AT ${chosenMs()}` : ""}`).catch((error) => {
-        const control = { InvalidRestoreTimeException: at, TableAlreadyExistsException: name, ResourceInUseException: name }[String(error.code)];
+        if (error.code === "InvalidRestoreTimeException") throw new FieldError(at, inLocalTime(error.message));
+        const control = { TableAlreadyExistsException: name, ResourceInUseException: name }[String(error.code)];
         return blame([[/./, control], [/\bname|permission/i, name]])(error);
       });
       go(address(["tables", target]));
     },
+  });
+}
+
+/** A backup takes no token. So a repeat looks for a backup of that name which was not there before. @param {string} table @param {string} name */
+function backUpOnce(table, name) {
+  const request = `RECOVERY BACKUP ${table} ${name}`;
+  async function namesakes() {
+    if (session.server.clustered) await line("SYNC");
+    return (await listBackups(`RECOVERY LIST ${table}`)).filter((backup) => backup.name === name).map(({ id }) => id);
+  }
+  return actOnce(request, namesakes, async (older, isRepeat) => {
+    if (!isRepeat || (await namesakes()).every((id) => older.includes(id))) await line(request);
   });
 }
 
@@ -67,7 +78,7 @@ function makeBackup(tables) {
     title: "Make a backup", action: "Make the backup",
     content: [field("Table", table), field("Name of the backup", name, "It is a full copy inside the database, and stays until you delete it.")],
     async submit() {
-      await line(`RECOVERY BACKUP ${table.value} ${nameIn(name)}`).catch(blame([[/name/i, name]]));
+      await backUpOnce(table.value, nameIn(name));
       toast(`The backup of ${table.value} has begun.`);
     },
   });
@@ -94,7 +105,7 @@ function backupRow(backup, after) {
   ];
 }
 
-/** The server does not know a dropped table once its last backup is gone. @param {string} request @param {AbortSignal} signal @returns {Promise<Backup[]>} */
+/** The server does not know a dropped table once its last backup is gone. @param {string} request @param {AbortSignal} [signal] @returns {Promise<Backup[]>} */
 const listBackups = (request, signal) => line(request, { signal }).then(({ result }) => result.backups, (error) => {
   if (error.code === "ResourceNotFoundException") return [];
   throw error;
@@ -104,7 +115,7 @@ const listBackups = (request, signal) => line(request, { signal }).then(({ resul
 function backupCard(tables, only, signal) {
   const seesAll = /** @type {const} */ (["read", "write", "replicate"]).some((permission) => may(permission));
   const requests = only || !seesAll ? (only ? [only] : tables.slice(0, TABLES_MAX)).map((table) => `RECOVERY LIST ${table}`) : ["RECOVERY LIST"];
-  const read = async () => (await Promise.all(requests.map((request) => listBackups(request, signal)))).flat();
+  const read = async (/** @type {AbortSignal} */ inTime) => (await Promise.all(requests.map((request) => listBackups(request, inTime)))).flat();
   /** @type {(changed: Promise<boolean>) => Promise<unknown>} */
   const after = async (changed) => (await changed) && backups.refresh();
   const backups = refreshing(signal, POLL_MS * Math.ceil(Math.max(requests.length, 1) / 5), read, (all) => all.length === 0 ? empty("There are no backups")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Follows a table's stream, one page of TAIL at a time.
-import { line, onConnection, session } from "../lib/api.js";
+import { line, onConnection, session, withDeadline } from "../lib/api.js";
 import { badge, card, fill, h } from "../lib/dom.js";
 import { count, plural } from "../lib/format.js";
 import { button } from "../lib/forms.js";
@@ -9,6 +9,8 @@ import { address, go } from "../lib/route.js";
 import { empty, poll, problem } from "../lib/states.js";
 
 const POLL_MS = 500;
+/** A page can have a megabyte. */
+const PAGE_MS = 60_000;
 const SHOWN_MAX = 100;
 
 /** A page of TAIL has one shard after the other, and a later page can have older records. @param {any[]} records */
@@ -66,7 +68,7 @@ export async function showStream({ table: name, stream }, fromOldest, signal) {
   async function readOn() {
     if (isPaused || (end.ended && waiting.length === 0)) return;
     if (waiting.length === 0) {
-      const { rows, result } = await line(`TAIL ${name} FROM ${end.position}`, { signal });
+      const { rows, result } = await line(`TAIL ${name} FROM ${end.position}`, { signal: withDeadline(signal, PAGE_MS) });
       [waiting, end] = [oldestFirst(rows), result];
       fill(errors);
     }

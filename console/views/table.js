@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: MIT
 // The structure of one table, at `#/tables/NAME`.
-import { denial, line } from "../lib/api.js";
-import { describe, isBusy, isSearched, keyLabel, keysOf, moduleOf, withTable } from "../lib/catalog.js";
+import { denial } from "../lib/api.js";
+import { describe, isBusy, isSearched, keyLabel, moduleOf, withTable } from "../lib/catalog.js";
 import { badge, card, dataTable, facts, fill, h, heading } from "../lib/dom.js";
 import { bytes, count, plural, time } from "../lib/format.js";
-import { button, dialog } from "../lib/forms.js";
+import { button } from "../lib/forms.js";
 import { address, go } from "../lib/route.js";
 import { poll, problem } from "../lib/states.js";
 import { toJson } from "../lib/values.js";
+import { duplicatesCard } from "./duplicates.js";
 import { STREAMS, addIndex, changeSettings, dropTable, removeIndex } from "./table_forms.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
 
 const BUSY_POLL_MS = 500;
 const IDLE_POLL_MS = 5000;
-const DUPLICATES_MAX = 200;
 
 const none = (text = "none") => h("span", { class: "muted" }, text);
 
@@ -44,36 +44,18 @@ function overview(table) {
   ]);
 }
 
-/** A page ends after a number of entries, shared or not, so it may be empty. @param {Description} table @param {string} index */
-async function showDuplicates(table, index) {
-  const request = `SCAN ${table.table}/${index} DUPLICATES`, entries = [];
-  let after = "";
-  do {
-    const { rows, result } = await line(request + after);
-    entries.push(...rows);
-    after = result.next ? ` AFTER ${toJson(result.next)}` : "";
-  } while (after && entries.length < DUPLICATES_MAX);
-  const keys = (/** @type {import("../lib/catalog.js").Key[]} */ attributes, /** @type {any} */ entry) =>
-    h("code", {}, toJson(Object.fromEntries(attributes.map(({ name }) => [name, entry[name]]))));
-  const rows = entries.slice(0, DUPLICATES_MAX).map((entry) => [keys(keysOf(table, index).all, entry), keys(keysOf(table).all, entry)]);
-  const shown = dialog(`Duplicates in ${index}`,
-    h("p", {}, "These items share a value. Change or delete them until each value has one item, and the index becomes active."),
-    dataTable("Duplicates", ["Value", "Item"], rows),
-    (after || entries.length > DUPLICATES_MAX) && h("p", { class: "muted" }, "There may be more. ", h("code", {}, request), " lists all."),
-    h("div", { class: "actions" }, button("Close", () => shown.close())));
-}
-
-/** @param {Description} table @param {string} name of an index */
-function indexState(table, name) {
+/** @param {Description} table @param {string} name of an index @param {(index: string) => void} listDuplicates */
+function indexState(table, name, listDuplicates) {
   const state = table.index_state[name];
   if (state.state === "active") return badge("active", "good");
+  if (state.state === "stopped") return [badge("stopped", "bad"), " ", h("a", { href: address(["health"]) }, "Health says why")];
   if (state.state !== "duplicates") return [badge(state.state, "warn"), " ", progress(table, state)];
   return [badge("duplicates", "warn"), " ", state.duplicate_values && button(plural(state.duplicate_values, "shared value"),
-    () => showDuplicates(table, name), { kind: "quiet", denied: denial("read", table.table) })];
+    () => listDuplicates(name), { kind: "quiet", denied: denial("read", table.table) })];
 }
 
-/** @param {Description} table @param {string} denied @param {(changed: Promise<boolean>) => unknown} after */
-function indexTable(table, denied, after) {
+/** @param {Description} table @param {string} denied @param {(changed: Promise<boolean>) => unknown} after @param {(index: string) => void} listDuplicates */
+function indexTable(table, denied, after, listDuplicates) {
   const projection = (/** @type {any} */ project) =>
     Array.isArray(project) ? h("code", {}, project.join(", ")) : project.$function ? "a Lua function's result" : project.replace("_", " ");
   const kind = (/** @type {Record<string, any>} */ { text, vector, dimensions, partition_key }) =>
@@ -84,7 +66,7 @@ function indexTable(table, denied, after) {
       h("a", { href: address(["items", table.table], { index: isSearched(index) ? "" : name }) }, name), kind(index) + (index.unique ? ", unique" : ""),
       keyLabel(isSearched(index) ? index.partition_key : index.partition_key ?? table.partition_key), keyLabel(index.sort_key),
       ...index.text ? ["nothing", "", ""] : [projection(index.project), count(state.items), bytes(state.size_bytes)],
-      indexState(table, name),
+      indexState(table, name, listDuplicates),
       button("Remove", () => after(removeIndex(table, name)), { kind: "quiet", denied, name: `Remove ${name}` }),
     ];
   });
@@ -93,11 +75,12 @@ function indexTable(table, denied, after) {
   return dataTable("Indexes", ["Name", "Kind", "Partition key", "Sort key", "Stores", ...numbers, "State", { title: h("span", { class: "unseen" }, "Actions") }], rows);
 }
 
-/** @param {Description} first @param {AbortSignal} signal */
-async function showTable(first, signal) {
+/** @param {Description} first @param {import("../lib/route.js").View} view */
+async function showTable(first, { query, signal }) {
   const module = await moduleOf(first.table, signal);
   const name = first.table, content = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
   const showError = (/** @type {unknown} */ error) => fill(errors, problem(error));
+  const duplicates = duplicatesCard(first, query.get("duplicates") ?? "", () => refresh().catch(showError), signal);
   let table = first, drawn = "", pauses = 0;
 
   function draw() {
@@ -114,10 +97,11 @@ async function showTable(first, signal) {
         button("Browse items", () => go(address(["items", name])), { kind: "primary", denied: denial("read", name) })),
       table.waits_for && h("p", { class: "notice warn" }, `Work on this table waits for ${table.waits_for}.`),
       h("section", { class: "card", "aria-label": "Overview" }, overview(table)),
-      card("Indexes", button("Add index", () => after(addIndex(table)), { denied }), indexTable(table, denied, after)));
+      card("Indexes", button("Add index", () => after(addIndex(table)), { denied }), indexTable(table, denied, after, duplicates.list)));
+    duplicates.update(table);
   }
-  async function refresh() {
-    table = await describe(name, signal);
+  async function refresh(inTime = signal) {
+    table = await describe(name, inTime);
     fill(errors);
     draw();
   }
@@ -127,9 +111,9 @@ async function showTable(first, signal) {
   }
 
   draw();
-  poll(signal, BUSY_POLL_MS, () => (isBusy(table) || ++pauses % (IDLE_POLL_MS / BUSY_POLL_MS) === 0) && refresh(), showError);
-  return [errors, content];
+  poll(signal, BUSY_POLL_MS, (inTime) => (isBusy(table) || ++pauses % (IDLE_POLL_MS / BUSY_POLL_MS) === 0) && refresh(inTime), showError);
+  return [errors, content, duplicates.element];
 }
 
 /** @param {import("../lib/route.js").View} view */
-export const show = (view) => withTable(view, "tables", (table) => showTable(table, view.signal));
+export const show = (view) => withTable(view, "tables", (table) => showTable(table, view));

@@ -4,14 +4,15 @@ import { denial, line, now } from "../lib/api.js";
 import { describe } from "../lib/catalog.js";
 import { h, toast } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
-import { FieldError, blame, checkbox, choice, confirmByName, field, formDialog, input, select } from "../lib/forms.js";
+import { FieldError, blame, checkbox, choice, confirmByName, field, formDialog, input, nameIn, select } from "../lib/forms.js";
 import { address, go } from "../lib/route.js";
-import { TYPE_NAMES, numberOf, toJson } from "../lib/values.js";
+import { TYPE_NAMES, toJson } from "../lib/values.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
 
 /** An item whose time is further in the past does not expire. */
 const EXPIRY_SECONDS_MAX = 5 * 365 * 86_400;
+const RECOVERY_DAYS_MAX = 35;
 
 export const STREAMS = {
   "": "Off", new_and_old_images: "New and old items", new_image: "New items", old_image: "Old items", keys_only: "Keys only",
@@ -23,6 +24,21 @@ function keyFields(label, placeholder) {
   return { name, type, element: h("div", { class: "fields" }, field(label, name), type), written: () => name.value.trim() && `${name.value.trim()}:${type.value}` };
 }
 
+/** @param {ReturnType<typeof keyFields>} partition @param {ReturnType<typeof keyFields>} sort @param {boolean} needsPartition */
+function checkKeys(partition, sort, needsPartition) {
+  if (!partition.written() && needsPartition) throw new FieldError(partition.name, "Enter the name of the attribute that is the partition key.");
+  if (partition.name.value.trim() === sort.name.value.trim()) throw new FieldError(sort.name, "The sort key must be another attribute than the partition key.");
+}
+
+/** Null for an empty field. @param {HTMLInputElement} control */
+function daysIn(control) {
+  const text = control.value.trim();
+  if (text === "") return null;
+  if (!/^\d+$/.test(text) || Number(text) < 1 || Number(text) > RECOVERY_DAYS_MAX)
+    throw new FieldError(control, `Enter a whole number of days from 1 to ${RECOVERY_DAYS_MAX}, or nothing to switch recovery off.`);
+  return Number(text);
+}
+
 /** The fields of a definition that can be changed later. @param {Description} table */
 function settingFields(table) {
   const ttl = input(table.ttl, { placeholder: "none" }), stream = select(STREAMS, table.stream);
@@ -32,17 +48,17 @@ function settingFields(table) {
       field("Expiry attribute", ttl, "An item is deleted once this attribute, in seconds since 1970, is in the past. " +
         "It never expires if the value is not a number, or is more than five years in the past. A time in milliseconds is in the far future."),
       field("Stream", stream),
-      field("Days of recovery", days, "How far back the table can be restored, from 1 to 35. Lowering it discards the older history."),
+      field("Days of recovery", days, `How far back the table can be restored, from 1 to ${RECOVERY_DAYS_MAX}. Lowering it discards the older history.`),
       choice("Protect the table from being dropped", protection),
     ],
     /** @type {[RegExp, HTMLElement][]} */
-    suspects: [[/\bttl\b/, ttl], [/recovery_days|number/, days], [/stream/, stream]],
+    suspects: [[/\bttl\b/, ttl], [/recovery_days/, days], [/stream/, stream]],
     /** Only what was changed, so that a save does not undo somebody else's change. Null removes a field. */
     changes() {
       const wanted = {
         ttl: (ttl.value === table.ttl ? ttl.value : ttl.value.trim()) || null,
         stream: stream.value || null, deletion_protection: protection.checked || null,
-        recovery_days: days.value.trim() ? numberOf(days.value.trim()) : null,
+        recovery_days: daysIn(days),
       };
       return Object.fromEntries(Object.entries(wanted).filter(([name, value]) => value !== (table[name] ?? null)));
     },
@@ -58,8 +74,9 @@ export function createTable() {
     title: "Create a table", action: "Create",
     content: [field("Name", name), partition.element, sort.element, settings.element],
     async submit() {
-      const table = name.value.trim();
+      const table = nameIn(name);
       if (denial("admin", table)) throw new FieldError(name, denial("admin", table));
+      checkKeys(partition, sort, true);
       const definition = { table, ...withoutEmpty({ partition_key: partition.written(), sort_key: sort.written() }), ...settings.changes() };
       await line(`CREATE ${toJson(definition)}`)
         .catch(blame([[/^table\b|exists|in use/i, name], [/sort_key/, sort.name], [/partition_key/, partition.name], ...settings.suspects, [/name/, name]]));
@@ -123,7 +140,7 @@ export function changeSettings(table) {
     title: `Settings of ${table.table}`, action: "Save", content: settings.element,
     async submit(closed) {
       const changes = settings.changes();
-      if (changes.ttl) await confirmExpiry(table.table, changes.ttl, closed);
+      if (changes.ttl) await confirmExpiry(table.table, String(changes.ttl), closed);
       if (Object.keys(changes).length > 0) await line(`ALTER ${table.table} ${toJson(changes)}`).catch(blame(settings.suspects));
     },
   });
@@ -144,14 +161,16 @@ export function addIndex(table) {
     content: [field("Name", name), partition.element, sort.element, field("The index stores", project), namesField,
       choice("Unique: refuse a second item with the same key", unique)],
     async submit(closed) {
-      const index = name.value.trim();
+      const index = nameIn(name), listed = names.value.split(",").map((part) => part.trim()).filter(Boolean);
+      checkKeys(partition, sort, !table.sort_key || !sort.written());
+      if (project.value === "list" && listed.length === 0) throw new FieldError(names, "Name at least one attribute, or choose Keys only.");
       for (const key of [partition, sort]) if (key.written()) await checkKeyType(table.table, key, closed);
       // ALTER would merge the two definitions, and somebody may have added an index since this dialog opened.
       if (Object.hasOwn((await describe(table.table, closed)).indexes ?? {}, index)) throw new FieldError(name, `The table already has an index ${index}.`);
       const definition = withoutEmpty({
         partition_key: partition.written(), sort_key: sort.written(), throughput: partition.written() && table.throughput,
         ...unique.checked && { unique: true },
-        project: project.value === "list" ? names.value.split(",").map((part) => part.trim()).filter(Boolean) : project.value,
+        project: project.value === "list" ? listed : project.value,
       });
       await line(`ALTER ${table.table} ${toJson({ indexes: { [index]: definition } })}`)
         .catch(blame([[/\.sort_key/, sort.name], [/partition_key/, partition.name], [/sort_key/, sort.name], [/\.project/, names], [/name/, name]]));

@@ -16,6 +16,7 @@ const LISTED_MAX = 100;
 const features = (table) => h("span", { class: "badges" },
   isBusy(table) && badge(table.state === "active" ? "backfilling" : table.state, "warn"),
   Object.values(table.index_state ?? {}).some(({ state }) => state === "duplicates") && badge("duplicates", "warn"),
+  Object.values(table.index_state ?? {}).some(({ state }) => state === "stopped") && badge("index stopped", "bad"),
   table.module && badge("module", "accent"),
   table.stream && badge("stream"),
   table.ttl && badge("expiry"),

@@ -67,10 +67,17 @@ function colouredJson(text) {
   return h("pre", {}, parts.map((part, i) => (i % 2 === 1 ? h("span", { class: `cm-${styleOf(part)}` }, part) : part)));
 }
 
-/** @param {any[]} rows @param {string[]} keys the columns that come first, if the rows have them */
-function showRows(rows, keys) {
+/**
+ * @param {any[]} rows
+ * @param {string[]} keys the columns that come first, if the rows have them
+ * @param {DOMStringMap} chosen keeps the user's choice of a `form` for the rows that will replace these
+ */
+function showRows(rows, keys, chosen) {
   const fitsGrid = rows.every(isObject), body = h("div", { class: "stack" });
-  const form = segments("Form of the rows", { grid: "Table", json: "JSON" }, fitsGrid ? "grid" : "json", draw);
+  const form = segments("Form of the rows", { grid: "Table", json: "JSON" }, fitsGrid ? chosen.form ?? "grid" : "json", () => {
+    chosen.form = form.value();
+    draw();
+  });
   let limit = ROWS_AT_ONCE;
   function draw() {
     const shown = rows.slice(0, limit);
@@ -103,7 +110,7 @@ export async function showReply(target, statement, run) {
     const { rows, result, ms, units, next, ifEmpty } = await run();
     // A script's list of items reads best as a table.
     const listed = !runsLua(text) ? rows : Array.isArray(result) && result.every(isObject) ? result : [];
-    const table = listed.length > 0 ? showRows(listed, keys) : undefined;
+    const table = listed.length > 0 ? showRows(listed, keys, target.dataset) : undefined;
     const figures = [table ? plural(listed.length, "row") : "OK", units !== undefined && plural(units, "unit"), duration(ms)];
     const isOnlyCount = !runsLua(text) && table && Object.keys(result ?? {}).every((name) =>
       name === "count" || (name === "scanned" && result.scanned === result.count) || (name === "next" && next));
@@ -117,7 +124,7 @@ export async function showReply(target, statement, run) {
   } catch (caught) {
     const error = /** @type {Error} */ (caught), rows = error instanceof ApiError ? error.rows : [];
     const shown = error.name === "AbortError" ? "The console stopped waiting. The server may still finish this request." : error;
-    fill(target, head(), runsLua(text) && rows.every((row) => "printed" in row) ? showPrinted(rows) : rows.length > 0 && showRows(rows, keys).body, problem(shown));
+    fill(target, head(), runsLua(text) && rows.every((row) => "printed" in row) ? showPrinted(rows) : rows.length > 0 && showRows(rows, keys, target.dataset).body, problem(shown));
     return error;
   }
 }

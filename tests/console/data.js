@@ -6,6 +6,7 @@ import "./grid.js";
 import "./searches.js";
 import "./text_search.js";
 import "./conflicts.js";
+import "./forms.js";
 import "./deletion.js";
 import "./workbench.js";
 import "./statements.js";

@@ -77,7 +77,7 @@ suite("the grid", () => {
     const even = await countOf("Many FILTER lines[0].qty = 0");
     await press(page, "Add filter");
     await page.getByLabel("Filter by attribute").fill("lines[0].qty");
-    assert.equal(await page.getByLabel("Type of the value").inputValue(), "N");
+    await page.getByLabel("Type of the value").selectOption("N");
     await page.getByLabel("Value", { exact: true }).fill("1");
     await press(page, "Run");
     await page.getByText(/81 scanned/).waitFor();

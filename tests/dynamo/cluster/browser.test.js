@@ -2,3 +2,4 @@
 // The console in one headless Chromium. These tests start rings, so they run with the other tests of several nodes.
 import "../../console/data.js";
 import "../../console/operations.js";
+import "../../console/outages.js";
