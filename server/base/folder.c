@@ -151,3 +151,10 @@ int pl_new_folder_close(struct pl_new_folder *folder, int rc, const char *last, 
     close(folder->fd);
     return rc;
 }
+
+bool pl_file_is_open_to_all(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && S_ISREG(info.st_mode) && (info.st_mode & (S_IROTH | S_IWOTH)) != 0;
+}

@@ -38,4 +38,7 @@ int pl_new_folder_open(struct pl_new_folder *folder, const char *path, struct pl
 /** If `rc` is 0, move the files up, `last` after all others. Otherwise remove them. Returns the first failure. */
 int pl_new_folder_close(struct pl_new_folder *folder, int rc, const char *last, struct pl_reason *why);
 
+/** True for a regular file that all users of the machine may read or write, so that it must hold no secret. */
+bool pl_file_is_open_to_all(const char *path);
+
 #endif

@@ -57,6 +57,8 @@ static int run_server(const char *command, config_read_fn read_config, int count
     rc = read_config(&config, count, args, environ, &why);
     if (rc == 0 && !config.print)
         rc = pl_config_check_empty(&config, &why);
+    if (rc == 0 && !config.print)
+        rc = pl_config_check_secrets(&config, &why);
     if (rc != 0) {
         code = rc == PL_EINVALID ? PL_EXIT_USAGE : rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
         fprintf(stderr, "perilune %s: %s\n", command, pl_reason_text(&why, rc));

@@ -2,6 +2,7 @@
 #include "daemon/config.h"
 
 #include "base/config_file.h"
+#include "base/folder.h"
 #include "base/text.h"
 #include "daemon/http/web_origin.h"
 #include "daemon/membership/roster.h"
@@ -374,6 +375,7 @@ static int store_line(struct pl_config *config, const struct pl_config_line *lin
                              advise(config->is_cache, line->key, PL_CONFIG_FILE, advice));
     rc = store(config, key, line->value, PL_CONFIG_FILE);
     config->lines[key] = number;
+    config->file_has_keys |= key == find(config->is_cache, pl_str("access-keys")) && line->value.len > 0;
     return rc;
 }
 
@@ -636,6 +638,26 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
 {
     *config = (struct pl_config){ .is_cache = true };
     return read_all(config, arg_count, args, environment, why);
+}
+
+static int check_private(const char *what, const char *path, struct pl_reason *why)
+{
+    if (path == NULL || !pl_file_is_open_to_all(path))
+        return 0;
+    return pl_reason_set(why, PL_ECONFIG, "all users of this machine may read or write %s: run chmod o-rw %s",
+                         what, path);
+}
+
+int pl_config_check_secrets(const struct pl_config *config, struct pl_reason *why)
+{
+    int rc =
+        check_private("a configuration with access keys", config->file_has_keys ? config->file : NULL, why);
+
+    if (rc == 0)
+        rc = check_private("the key of --tls-key", config->server.tls_key, why);
+    return rc != 0 || config->is_cache
+               ? rc
+               : check_private("the file of --script-settings", config->engine.script_settings, why);
 }
 
 int pl_config_check_empty(const struct pl_config *config, struct pl_reason *why)

@@ -47,6 +47,7 @@ struct pl_config {
     bool is_skipped[PL_CONFIG_COUNT]; /* it was set for the other command */
     char *file;                       /* the file that was read, or NULL; owned */
     bool is_file_shared;              /* the environment names it, for all commands */
+    bool file_has_keys;               /* access keys, even if another source overrides them */
     bool print;                       /* --print-config: show the settings and exit */
 
     /* The values of the texts, in a struct for each part. They have views of the texts. */
@@ -82,6 +83,9 @@ int pl_config_read_local(struct pl_config *config, struct pl_local_mode mode, in
 
 /** PL_ECONFIG: a flag or variable for keys, TLS or the cluster secret is empty, as when a script lacks its secret. */
 int pl_config_check_empty(const struct pl_config *config, struct pl_reason *why);
+
+/** PL_ECONFIG: all users may read or write the file that has access keys, the key of TLS, or the settings of scripts. */
+[[nodiscard]] int pl_config_check_secrets(const struct pl_config *config, struct pl_reason *why);
 
 /**
  * Log the settings that were made, but have no effect in this mode. `cluster` may be NULL. False: call it again later, because

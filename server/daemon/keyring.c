@@ -1,18 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/keyring.h"
 
+#include "base/folder.h"
 #include "daemon/http/http_shared.h"
 #include "daemon/line/connection.h"
 #include "daemon/line/waiting_call.h"
-
-#include <sys/stat.h>
-
-static bool is_open_to_all(const char *path)
-{
-    struct stat info;
-
-    return stat(path, &info) == 0 && S_ISREG(info.st_mode) && (info.st_mode & (S_IROTH | S_IWOTH)) != 0;
-}
 
 static int replace_keys(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
                         struct pl_reason *why)
@@ -35,7 +27,7 @@ int pl_keyring_load(struct pl_keyring *keyring, const char *path, const struct p
 {
     int rc = replace_keys(keyring, path, others, why);
 
-    if (rc == 0 && is_open_to_all(path))
+    if (rc == 0 && pl_file_is_open_to_all(path))
         rc = pl_reason_set(why, PL_ECONFIG,
                            "all users of this machine may read or write the keys file: run chmod o-rw %s",
                            path);
@@ -59,7 +51,7 @@ void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struc
     if (why.text[0] != '\0')
         pl_log(&without_quota, PL_LOG_ERROR, "the keys file has a faulty line",
                "%s. The sound lines apply, but the next start fails", why.text);
-    if (is_open_to_all(path))
+    if (pl_file_is_open_to_all(path))
         pl_log(logger, PL_LOG_WARN, "the keys file is open to all users",
                "run chmod o-rw %s, or the next start fails", path);
     pl_log(&without_quota, PL_LOG_INFO, "loaded the keys file", "keys=%u file=%s",

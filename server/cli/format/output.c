@@ -41,9 +41,9 @@ static int open_file(struct pl_output *output, const char *path, struct pl_reaso
     if (path == NULL)
         output->fd = dup(STDOUT_FILENO);
     else if (pl_file_resolve(path, output->target))
-        return open_staging(output, stat(path, &old) == 0 ? old.st_mode & 0777 : 0666, why);
+        return open_staging(output, stat(path, &old) == 0 ? old.st_mode & 0777 : 0600, why);
     else
-        output->fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+        output->fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (output->fd < 0)
         return pl_file_failed("write", output->name, why);
     output->is_terminal = isatty(output->fd);

@@ -3,6 +3,7 @@
 
 #include "daemon/line/connection.h"
 #include "daemon/loop/audit.h"
+#include "model/json/json.h"
 #include "model/matched_words.h"
 #include "protocol/line/line_authorize.h"
 #include "protocol/line/line_reply.h"
@@ -178,13 +179,14 @@ static bool is_status_query(const struct pl_line *line)
 
 /*
  * A raw import gets one line in the log, and not one for each item. A table's definition is left out, but RECOVERY keeps its
- * arguments, because only they say what it does.
+ * arguments, because only they say what it does. Those of an EVAL may be secrets.
  */
 static void audit_action(struct pl_auth *auth, const struct pl_line *line, const struct pl_operation *op,
                          const struct pl_access *access)
 {
     const char *request = line->verb->word;
     struct pl_bytes subject = pl_bytes_trim(line->rest);
+    struct pl_buf source = { 0 };
 
     if (op->asked.actor == PL_ACTOR_RAW) {
         if (pl_bytes_equal(pl_buf_view(&auth->raw_table), access->name))
@@ -192,12 +194,17 @@ static void audit_action(struct pl_auth *auth, const struct pl_line *line, const
         (void)remember(&auth->raw_table, access->name); /* without memory, the next one is logged too */
         request = "RAW";
         subject = access->name;
+    } else if (line->verb->kind == PL_VERB_OPERATION && pl_operation_is_eval(op)) {
+        request = pl_verbs[PL_VERB_EVAL].word;
+        pl_json_write_string(&source, op->asked.lua_source);
+        subject = pl_buf_status(&source) == 0 ? pl_buf_view(&source) : pl_str("");
     } else if (line->verb->kind == PL_VERB_OPERATION && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA &&
                op->name != PL_OP_RECOVER) {
         subject = access->name;
     }
     if (!is_status_query(line))
         pl_audit_action(auth->client->loop, &auth->client->link, access, request, subject);
+    pl_buf_deinit(&source);
 }
 
 /* For all but the usual case. `rc` is the decision. */

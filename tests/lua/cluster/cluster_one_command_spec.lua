@@ -221,6 +221,7 @@ describe("nodes of a platform #long", function()
   it("reload watched modules when all have the same files, and keep them after a mistake", function()
     flags = "--ring --watch --scripts NAME.d --script-settings settings"
     sh "echo 'number = 3' >settings"
+    sh "chmod 600 settings"
     deploy("n1 n2 n3 n4", 1)
     start "n1 n2 n3"
     start "n4"

@@ -27,6 +27,7 @@ describe("tasks on three nodes", function()
     for _, name in ipairs(trio.names) do
       local settings = web.folder .. "/" .. name
       io.open(settings, "w"):write("node = ", name, "\n"):close()
+      assert(os.execute("chmod 600 " .. settings))
       cluster.stop(name)
       trio.start(name, { "--script-hosts", web.host, "--script-ca", web.ca, "--script-settings", settings,
                          "--scripts", trio.write_modules(name, {}) })

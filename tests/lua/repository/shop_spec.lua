@@ -9,6 +9,7 @@ describe("the shop's webhook", function()
   it("sends a paid order with a signature that OpenSSL confirms", function()
     local warehouse <close> = receiver.start "http"
     local folder = scratch.scripts { settings = ("webhook_url = %s/ok\nwebhook_key = s3cret\n"):format(warehouse.url) }
+    assert(os.execute("chmod 600 " .. folder .. "/settings"))
     local running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", "examples/shop",
       "--script-settings", folder .. "/settings", "--script-hosts", warehouse.host))
     finally(function() running:stop() end)

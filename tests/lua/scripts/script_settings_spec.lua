@@ -31,6 +31,7 @@ describe("script settings", function()
   before_each(function()
     folder = scratch.scripts { settings = SETTINGS, ["things.lua"] = MODULE }
     file = folder .. "/settings"
+    assert(os.execute("chmod 600 " .. file))
   end)
   after_each(scratch.clean)
 

@@ -42,6 +42,7 @@ describe("--watch #direct #threads", function()
   local function start()
     assert(os.execute(("mkdir %s/tables"):format(server.quote(folder))))
     write { ["a.lua"] = module "1", settings = "KEY = first-value\n" }
+    assert(os.execute("chmod 600 " .. folder .. "/tables/settings"))
     running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder .. "/tables",
       "--script-settings", folder .. "/tables/settings", "--watch"))
     db = assert(perilune.connect { running.address, timeout_ms = 60000 })

@@ -25,6 +25,7 @@ describe("a job's latest result #direct", function()
 
   before_each(function()
     scripts, folder, running = scratch.scripts { settings = "key = hunter2hunter2" }, server.new_folder(), nil
+    assert(os.execute("chmod 600 " .. scripts .. "/settings"))
     define { mail = "" }
   end)
 
