@@ -253,15 +253,32 @@ static bool has_half_of(const struct pl_offline_backup *backup, uint16_t group, 
     return 2 * found >= count;
 }
 
+static bool has_whole_log(const struct pl_offline_backup *backup, const struct source *source)
+{
+    const struct pl_members *members = &source->log.members;
+
+    return has_newest_log(backup, source) &&
+           has_half_of(backup, source->host->group, members->voters, members->voter_count) &&
+           has_half_of(backup, source->host->group, members->old_voters, members->old_voter_count);
+}
+
+/* It does not own the partition yet, or its copy would have been chosen. So it has taken no write for it. */
+static bool is_still_arriving(const struct pl_offline_backup *backup, struct pl_backup_move move)
+{
+    for (const struct source *s = backup->sources; s != NULL; s = s->next)
+        if (is_in_group(s, move.other_group) && has_whole_log(backup, s) &&
+            s->survey.last_move.epoch == move.epoch && s->survey.last_move.partition == move.partition)
+            return true;
+    return false;
+}
+
 static bool has_all_writes(const struct pl_offline_backup *backup, const struct source *source,
                            uint32_t partition)
 {
-    const struct pl_members *members = &source->log.members;
     bool is_handed_off = source->survey.ranks[partition] % 2 == 1;
 
-    return !is_handed_off && has_newest_log(backup, source) &&
-           has_half_of(backup, source->host->group, members->voters, members->voter_count) &&
-           has_half_of(backup, source->host->group, members->old_voters, members->old_voter_count);
+    return has_whole_log(backup, source) &&
+           (!is_handed_off || is_still_arriving(backup, source->survey.last_move));
 }
 
 int pl_offline_backup_prepare(struct pl_node *node, bool *may_lack_writes, struct pl_reason *why)

@@ -246,13 +246,9 @@ describe("a bank in a ring", function()
       stop_transfers()
       local before = run("check", folder .. "/n1")
       if not before:find '"locks":[1-9]%d*,"commits":[1-9]' then return false end
-      local exported, code = server.run("export", "--data", folder .. "/n1", "Accounts", "-")
-      assert.are.equal(total_of(1000), sum(exported))
-      -- A partition that was handed off and has not arrived counts as doubtful, so such a round is repeated.
-      if code == 3 and exported:find "acknowledged writes may be missing" then return false, exported end
-      assert.are.equal(0, code, exported)
       local total, said = back_up("--data", folder .. "/n1")
       assert.are.equal(total_of(1000), total)
+      assert.are.equal(total, sum(run("export", "--data", folder .. "/n1", "Accounts", "-")))
       says(said, "global indexes are rebuilt")
       local writes = '"stream_records":(%d+)'
       return tonumber(run("check", folder .. "/restored"):match(writes)) > tonumber(before:match(writes))

@@ -26,20 +26,21 @@ struct pl_backup_log pl_backup_survey_log(const struct pl_shard *shard)
 
 /* A copy that was handed off is newer than any of its own epoch, and older than the target's. */
 static int rank_copies(const struct pl_shard *shard, struct pl_snapshot *snapshot,
-                       const struct pl_ownership *ownership, uint64_t *ranks)
+                       const struct pl_ownership *ownership, struct pl_backup_survey *out)
 {
     struct pl_bytes record;
     struct pl_move move;
     int rc = pl_snapshot_get(snapshot, pl_owner_key(PL_OWNER_MOVE), &record);
 
     for (uint32_t p = 0; p < shard->partition_count; p++)
-        ranks[p] = 2 * (uint64_t)pl_ownership_epoch(ownership, p);
+        out->ranks[p] = 2 * (uint64_t)pl_ownership_epoch(ownership, p);
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc;
     if (!pl_move_read(record, &move) || move.partition >= shard->partition_count)
         return PL_ECORRUPT;
+    out->last_move = (struct pl_backup_move){ move.epoch, move.partition, move.other };
     if (move.state == PL_MOVE_HANDED_OFF && !move.must_wipe)
-        ranks[move.partition] = 2 * (uint64_t)move.epoch - 1;
+        out->ranks[move.partition] = 2 * (uint64_t)move.epoch - 1;
     return 0;
 }
 
@@ -68,7 +69,7 @@ static int survey(struct pl_shard *shard, struct pl_snapshot *snapshot, struct p
     int rc = pl_ownership_read(snapshot, (uint16_t)shard->options.number, &ownership);
 
     if (rc == 0)
-        rc = rank_copies(shard, snapshot, &ownership, out->ranks);
+        rc = rank_copies(shard, snapshot, &ownership, out);
     for (uint32_t p = 0; rc == 0 && p < shard->partition_count; p++)
         rc = pl_shard_count_remains(shard, snapshot, (uint16_t)p, &out->remains[p]);
     if (rc == 0)

@@ -22,6 +22,10 @@ struct pl_backup_survey {
      */
     uint64_t *ranks;
     struct pl_remains *remains; /* by partition */
+    struct pl_backup_move {
+        uint32_t epoch; /* 0: the group has had no move */
+        uint16_t partition, other_group;
+    } last_move;
     uint64_t applied_entry;
     uint64_t catalog_version;
     struct pl_buf catalog; /* see pl_catalog_pack() */
