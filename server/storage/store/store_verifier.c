@@ -737,13 +737,32 @@ void pl_store_verifier_close(struct pl_store_verifier *verifier)
     free(verifier);
 }
 
+/* The other checks would take a sound file of another format for a damaged one. */
+static int check_format(const struct pl_disk *disk, const char *path, const struct pl_checkpoint_facts *facts,
+                        struct pl_reason *why)
+{
+    uint8_t metas[2][PL_PAGE_META_BYTES] = { 0 };
+    struct pl_file *file;
+    size_t got;
+    int rc = pl_disk_open(disk, path, PL_DISK_READ, &file, why);
+
+    if (rc != 0)
+        return rc;
+    for (uint64_t i = 0; rc == 0 && i < 2; i++)
+        rc = pl_disk_read(disk, file, metas[i], sizeof metas[i], i * facts->page_bytes, &got, why);
+    pl_disk_close(disk, file);
+    return rc != 0 ? rc : pl_checkpoint_check_format(path, metas[0], metas[1], why);
+}
+
 int pl_store_verify_file(const struct pl_disk *disk, const char *path,
                          const struct pl_checkpoint_facts *facts, struct pl_store_verifier_report *report,
                          struct pl_reason *why)
 {
     struct pl_store_verifier *verifier;
-    int rc = pl_store_verifier_open(disk, path, facts, &verifier, why);
+    int rc = facts == NULL ? 0 : check_format(disk, path, facts, why);
 
+    if (rc == 0)
+        rc = pl_store_verifier_open(disk, path, facts, &verifier, why);
     if (rc != 0)
         return rc;
     rc = pl_store_verifier_step(verifier, UINT64_MAX, why);

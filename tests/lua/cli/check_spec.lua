@@ -45,6 +45,21 @@ describe("perilune check", function()
     assert.is_truthy(said:find('"items":5', 1, true))
   end)
 
+  it("names a later format of LMDB, and leaves the store as it is", function()
+    assert.are.equal(0, assert(server.start(log, "--data", data)):stop())
+    local file <close> = assert(io.open(data .. "/data/0.mdb", "r+b"))
+    local page_bytes = string.unpack("<I4", file:read(44), 41)
+    for page = 0, 1 do
+      file:seek("set", page * page_bytes + 20)
+      file:write(string.pack("<I4", 2)):flush()
+    end
+    local before = server.execute("cksum " .. data .. "/data/0.mdb")
+    local said, code = server.run("check", data)
+    assert.are_not.equal(0, code)
+    assert.matches("has version 2 of LMDB's file format", said, 1, true)
+    assert.are.equal(before, (server.execute("cksum " .. data .. "/data/0.mdb")))
+  end)
+
   it("names the place of a damage in the journal, and the server does not start on it", function()
     leave_five_items()
     flip_a_bit("note-3")
