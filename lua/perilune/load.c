@@ -77,6 +77,7 @@ static int add_item(lua_State *L, struct load *load)
     else
         pl_operation_reset(child, PL_OP_PUT);
     child->asked.table_name = op->asked.table_name;
+    child->asked.params.literals = true;
     if (load->is_raw) {
         child->asked.actor = PL_ACTOR_RAW;
         child->features = PL_FEATURE_RAW_WRITES;

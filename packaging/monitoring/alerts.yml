@@ -272,7 +272,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The unique index {{ $labels.index }} of {{ $labels.table }} has stopped at duplicates"
-          description: STATS of the table lists the items. Correct them, and send RELOAD or ALTER to start again.
+          description: SCAN of the index with DUPLICATES lists the items. Correct or delete them.
 
       - alert: PeriluneRegionLag
         expr: max by (job, table, from) (perilune_region_lag_seconds) > 60

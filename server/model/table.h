@@ -52,6 +52,13 @@ struct pl_throughput {
     uint64_t write_units;
 };
 
+/** What the backfill of a computed index does at an item for which the function fails. The numbers are stored. */
+enum pl_fill_mode {
+    PL_FILL_SKIPS,      /* it lists the item, and goes on. That is for a fill that nobody has asked for */
+    PL_FILL_STOPS,      /* see engine/maintenance/stopped_fills.h */
+    PL_FILL_IS_STOPPED, /* it has met such an item */
+};
+
 enum pl_distance { PL_DISTANCE_COSINE, PL_DISTANCE_EUCLIDEAN, PL_DISTANCE_DOT_PRODUCT, PL_DISTANCE_COUNT };
 
 /** "cosine", "euclidean" or "dot_product", as definitions write them. */
@@ -84,8 +91,9 @@ struct pl_index {
     bool global;
     bool is_unique;  /* a local one with `unique`: see engine/execute/unique.h */
     bool has_claims; /* a global one with `unique`: see engine/execute/claims.h */
-    bool
-        has_duplicates; /* they have stopped its backfill or rebuild, until the table is altered or reloaded */
+    /* Only before PL_FEATURE_RELEASE_8: they have stopped its backfill or rebuild, until the table is altered or reloaded. */
+    bool has_duplicates;
+    enum pl_fill_mode fill_mode; /* PL_FILL_SKIPS once it is active */
     const struct pl_vector_index
         *vector; /* NULL unless it is a vector index, which is neither global nor local */
     const struct pl_text_index *text; /* NULL unless it is one of a table's `text_indexes` */
@@ -133,14 +141,25 @@ static inline bool pl_index_has_all_counts(const struct pl_index *index)
     return index->is_unique && (index->state == PL_INDEX_ACTIVE || pl_index_is_refilling(index));
 }
 
+static inline bool pl_index_is_stopped(const struct pl_index *index)
+{
+    return index->has_duplicates || index->fill_mode == PL_FILL_IS_STOPPED;
+}
+
+/** The id of the index's unfinished backfill or rebuild, even if that is stopped. 0: there is none. */
+static inline uint32_t pl_index_unfinished_fill_id(const struct pl_index *index)
+{
+    bool was_resumed = index->fill_mode != PL_FILL_SKIPS && index->rebuild_id != 0;
+
+    if (pl_index_is_refilling(index) || was_resumed)
+        return index->rebuild_id;
+    return index->state == PL_INDEX_BACKFILLING ? index->id : index->is_rebuilding ? index->rebuild_id : 0;
+}
+
 /** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
 static inline uint32_t pl_index_fill_id(const struct pl_index *index)
 {
-    if (index->has_duplicates)
-        return 0;
-    if (pl_index_is_refilling(index))
-        return index->rebuild_id;
-    return index->state == PL_INDEX_BACKFILLING ? index->id : index->is_rebuilding ? index->rebuild_id : 0;
+    return pl_index_is_stopped(index) ? 0 : pl_index_unfinished_fill_id(index);
 }
 
 /** Does the index have a version or a rebuild? pl_table_encode_base() leaves those out. */

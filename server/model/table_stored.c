@@ -44,6 +44,8 @@
  * With PL_FEATURE_DEFINITIONS_2, a unique local index has the kind 3, and ends with has_duplicates u8. The names of an index with a
  * function are its inputs. The highest bit of a trigger's `parallel` means is_unordered.
  *
+ * With PL_FEATURE_RELEASE_8, the `state` of a computed index that is being filled is 1 + its fill_mode.
+ *
  * Text indexes (PL_FEATURE_RELEASE_7) come after all other indexes, and have no builds. Each has the kind 4, and ends with:
  * count u8 ▸ for each attribute: name ▸ weight u8; then language, which may be empty ▸ count u8 ▸ for each filter: type u8 ▸ name.
  *
@@ -93,9 +95,18 @@ static bool uses_recovery(const struct pl_table *table)
            table->backup.kind != PL_BACKUP_NONE;
 }
 
+static bool has_fill_mode(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].fill_mode != PL_FILL_SKIPS)
+            return true;
+    return false;
+}
+
 pl_feature_set pl_table_features(const struct pl_table *table)
 {
-    return (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
+    return (has_fill_mode(table) ? PL_FEATURE_RELEASE_8 : 0) |
+           (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
            (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
            (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
@@ -204,7 +215,7 @@ static void put_index(struct pl_buf *out, const struct pl_index *index)
                             : index->global       ? GLOBAL_INDEX
                             : index->is_unique    ? UNIQUE_INDEX
                                                   : LOCAL_INDEX);
-    pl_buf_append_byte(out, (uint8_t)index->state);
+    pl_buf_append_byte(out, index->state == PL_INDEX_ACTIVE ? 0 : (uint8_t)(1 + index->fill_mode));
     put_keys(out, &index->keys);
     pl_buf_append_byte(out, (uint8_t)index->projection);
     if (index->projection == PL_PROJECT_FUNCTION)
@@ -587,7 +598,7 @@ static const struct pl_text_index *take_text_index(struct decoder *d)
 
 static void take_index(struct decoder *d, struct pl_index *index)
 {
-    uint8_t kind;
+    uint8_t kind, state;
 
     index->name = take_name(d);
     index->id = take_u32(d);
@@ -595,13 +606,17 @@ static void take_index(struct decoder *d, struct pl_index *index)
     index->is_unique = kind == UNIQUE_INDEX;
     index->has_claims = kind == UNIQUE_GLOBAL_INDEX;
     index->global = kind == GLOBAL_INDEX || index->has_claims;
-    index->state = take_u8(d, PL_INDEX_BACKFILLING);
+    state = take_u8(d, 1 + PL_FILL_IS_STOPPED);
+    index->state = state == 0 ? PL_INDEX_ACTIVE : PL_INDEX_BACKFILLING;
+    index->fill_mode = state == 0 ? PL_FILL_SKIPS : state - 1;
     take_keys(d, kind == VECTOR_INDEX || kind == TEXT_INDEX, &index->keys);
     index->projection = take_u8(d, kind == VECTOR_INDEX ? PL_PROJECT_NAMES : PL_PROJECT_FUNCTION);
     if (index->projection == PL_PROJECT_FUNCTION)
         index->inputs = take_texts(d, &index->input_count);
     else
         index->names = take_texts(d, &index->name_count);
+    if (index->fill_mode != PL_FILL_SKIPS && index->projection != PL_PROJECT_FUNCTION)
+        fail(d, PL_ECORRUPT);
     index->throughput = take_throughput(d);
     if (kind == VECTOR_INDEX)
         index->vector = take_vector(d);

@@ -95,8 +95,8 @@ static void compare_own(struct pl_loader *loader, const struct pl_shard *shard)
     if (stored == 0 || (!stats.leads && stats.current_ns == 0))
         return;
     if (stored != loader->own_hash)
-        warn_of_own(loader,
-                    "its files differ from them; RELOAD on this node makes these files the cluster's");
+        warn_of_own(loader, "its files differ from them; RELOAD on this node makes these files the "
+                            "cluster's, unless they are older");
     loader->own_hash = 0;
 }
 
@@ -224,6 +224,7 @@ static void start_member(struct pl_loader *loader, struct pl_shard *shard)
     if (loader->scripts.script != NULL) {
         if (!pl_pack_is_empty(pl_buf_view(&loader->scripts.packed)))
             loader->own_hash = pl_pack_hash(pl_buf_view(&loader->scripts.packed));
+        atomic_store(&loader->host->node->files_hash, loader->own_hash);
         pl_shard_start_modules(shard, loader->scripts.script, &loader->scripts.packed);
         pl_scripts_switch(&loader->scripts, loader->host);
         pl_scripts_deinit(&loader->scripts);

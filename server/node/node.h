@@ -340,8 +340,12 @@ typedef void (*pl_node_done_fn)(void *state, int rc, const struct pl_reason *why
 int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
                    void *state);
 
+/** The same, even if this node's files are modules that its cluster has replaced (engine/shard/former_modules.h). */
+int pl_node_force_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                         void *state);
+
 /**
- * The same, but nothing changes. After success `done` gets the report of node/reload_report.h in place of the modules.
+ * As pl_node_reload(), but nothing changes. After success `done` gets the report of node/reload_report.h in place of the modules.
  *
  * `samples` is empty, or has items that other groups of a ring may own, and must stay until `done`. For each table it has
  * length u32 ▸ name ▸ length u32 ▸ for each item: length u32 ▸ bytes.

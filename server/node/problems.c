@@ -152,10 +152,12 @@ static void add_table(cJSON *rows, const struct pl_owned *owned, struct pl_table
     for (uint32_t i = 0; owned->host->group == PL_META_GROUP && i < table->index_count; i++) {
         const struct pl_index *index = &table->indexes[i];
 
-        if (index->has_duplicates || (index->is_unique && !pl_index_has_all_counts(index)) ||
+        if (pl_index_is_stopped(index) || (index->is_unique && !pl_index_has_all_counts(index)) ||
             (index->has_claims && index->state == PL_INDEX_BACKFILLING))
             pl_json_add_text(add_row(rows, "index", table->name, index->name), "state",
-                             index->has_duplicates ? "duplicates" : "paused");
+                             index->has_duplicates        ? "duplicates"
+                             : pl_index_is_stopped(index) ? "stopped"
+                                                          : "paused");
     }
 }
 

@@ -1,13 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
+#include "base/fields.h"
 #include "base/timed_wait.h"
+#include "engine/script/modules/pack.h"
+#include "engine/shard/former_modules.h"
 #include "node/reload_report.h"
 #include "node/reload_trials.h"
+#include "node/script_folder.h"
 
 #include <stdlib.h>
 
 enum { ELECTION_MS_MAX = 3000, ELECTION_STEP_MS = 10 };
+
+/*
+ * With PL_FEATURE_RELEASE_8, a set that is sent to the leader may follow the history of its files. No packed set begins like that:
+ *
+ *     ff ▸ modified_ms u64 ▸ previous_hash u64 ▸ the packed set
+ */
+enum { WITH_HISTORY = 0xFF };
 
 /* A reload carries an operation of the node, which has no client. */
 struct reload {
@@ -17,7 +28,10 @@ struct reload {
     struct pl_driver_job switching; /* to what was read */
     struct pl_operation op;
     struct pl_scripts scripts;
-    bool only_checks;
+    bool only_checks, is_forced;
+    bool has_history; /* the set comes from files that may be outdated */
+    struct pl_files_history files;
+    uint64_t read_hash;                 /* of the set, if this node has read it; else 0 */
     struct pl_bytes samples;            /* of a check */
     struct pl_buf report;               /* of a check */
     struct pl_reload_warnings warnings; /* of a check */
@@ -35,6 +49,41 @@ static void free_reload(struct reload *reload)
     free(reload);
 }
 
+static struct pl_bytes pack_for_leader(struct reload *reload)
+{
+    struct pl_buf *out = &reload->report;
+
+    if (!reload->has_history || (pl_node_features(reload->node) & PL_FEATURE_RELEASE_8) == 0)
+        return pl_buf_view(&reload->scripts.packed);
+    pl_buf_clear(out);
+    pl_fields_put(out, WITH_HISTORY, 1);
+    pl_fields_put(out, (uint64_t)reload->files.modified_ms, 8);
+    pl_fields_put(out, reload->files.previous_hash, 8);
+    pl_buf_append_bytes(out, pl_buf_view(&reload->scripts.packed));
+    if (pl_buf_status(out) != 0)
+        pl_operation_fail(&reload->op, PL_ENOMEM, NULL);
+    return pl_buf_view(out);
+}
+
+static struct pl_bytes take_history(struct reload *reload, struct pl_bytes modules)
+{
+    struct pl_fields in = { .rest = modules };
+
+    if (pl_fields_take(&in, 1, UINT8_MAX) != WITH_HISTORY)
+        return modules;
+    reload->files.modified_ms = (int64_t)pl_fields_take_u64(&in);
+    reload->files.previous_hash = pl_fields_take_u64(&in);
+    reload->has_history = !in.failed && in.rest.len > 0;
+    return reload->has_history ? in.rest : modules;
+}
+
+static int check_files(struct pl_shard *shard, struct reload *reload)
+{
+    return reload->has_history ? pl_shard_check_files(shard, pl_buf_view(&reload->scripts.packed),
+                                                      reload->files, pl_operation_why(&reload->op))
+                               : 0;
+}
+
 static void finish_reload(struct pl_attachment_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, job);
@@ -44,8 +93,11 @@ static void finish_reload(struct pl_attachment_job *job)
         pl_host_warn_of_missing_modules(reload->host);
     if (reload->op.reply.rc == PL_ENOTLEADER) {
         pl_node_tell_leader(reload->node, pl_operation_why(&reload->op));
-        answer = pl_buf_view(&reload->scripts.packed);
+        answer = pack_for_leader(reload);
     }
+    if (reload->read_hash != 0 && !reload->only_checks &&
+        (reload->op.reply.rc == 0 || reload->op.reply.rc == PL_ENOTLEADER))
+        atomic_store(&reload->node->files_hash, reload->read_hash);
     reload->done(reload->state, reload->op.reply.rc, reload->op.reply.why, answer);
     free_reload(reload);
 }
@@ -54,9 +106,11 @@ static void finish_reload(struct pl_attachment_job *job)
 static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, switching);
-    int rc = pl_reload_trials_check_rules(shard, reload->scripts.script, pl_buf_view(&reload->scripts.packed),
-                                          pl_operation_why(&reload->op));
+    int rc = check_files(shard, reload);
 
+    if (rc == 0)
+        rc = pl_reload_trials_check_rules(shard, reload->scripts.script, pl_buf_view(&reload->scripts.packed),
+                                          pl_operation_why(&reload->op));
     pl_reload_gate_begin(&reload->host->reload_gate);
     if (rc == 0)
         rc = pl_scripts_install(&reload->scripts, reload->host, shard, &reload->op);
@@ -71,9 +125,11 @@ static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 static void check_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, switching);
-    int rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->warnings, reload->samples,
-                              &reload->report, pl_operation_why(&reload->op));
+    int rc = check_files(shard, reload);
 
+    if (rc == 0)
+        rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->warnings, reload->samples,
+                              &reload->report, pl_operation_why(&reload->op));
     if (rc != 0)
         pl_operation_fail(&reload->op, rc, NULL);
     pl_attachment_post(&reload->job.message);
@@ -82,12 +138,21 @@ static void check_scripts(struct pl_shard *shard, struct pl_driver_job *job)
 static int read_directory(struct reload *reload)
 {
     const char *path = reload->node->options.settings.scripts;
+    int rc;
 
     if (path == NULL)
         return pl_operation_refuse(
             &reload->op, PL_EINVALID, "there is no scripts directory to load from%s",
             reload->node->options.cluster == NULL ? "" : ": ask a node that was started with --scripts");
-    return pl_scripts_read(&reload->scripts, path, pl_operation_why(&reload->op));
+    rc = pl_scripts_read(&reload->scripts, path, pl_operation_why(&reload->op));
+    if (rc != 0 || reload->node->options.cluster == NULL)
+        return rc;
+    reload->read_hash = pl_pack_hash(pl_buf_view(&reload->scripts.packed));
+    reload->has_history = !reload->is_forced;
+    reload->files =
+        (struct pl_files_history){ pl_script_folder_modified_ms(path, pl_buf_view(&reload->scripts.packed)),
+                                   atomic_load(&reload->node->files_hash) };
+    return 0;
 }
 
 /*
@@ -146,7 +211,7 @@ static void run_reload(struct pl_attachment_job *job)
 }
 
 static int start_reload(struct pl_attachment *attachment, struct pl_bytes modules, bool only_checks,
-                        struct pl_bytes samples, pl_node_done_fn done, void *state)
+                        bool is_forced, struct pl_bytes samples, pl_node_done_fn done, void *state)
 {
     struct reload *reload = calloc(1, sizeof *reload);
     int rc;
@@ -158,13 +223,14 @@ static int start_reload(struct pl_attachment *attachment, struct pl_bytes module
     reload->job.body = run_reload;
     reload->job.done = finish_reload;
     reload->only_checks = only_checks;
+    reload->is_forced = is_forced;
     reload->switching.body = only_checks ? check_scripts : switch_scripts;
     reload->samples = samples;
     reload->done = done;
     reload->state = state;
     pl_operation_init(&reload->op, PL_OP_ALTER);
     reload->op.owner = &reload->job.message; /* and no origin: shard_finished() recognises it by that */
-    pl_buf_append_bytes(&reload->scripts.packed, modules);
+    pl_buf_append_bytes(&reload->scripts.packed, take_history(reload, modules));
     rc = pl_buf_status(&reload->scripts.packed);
     if (rc == 0)
         rc = pl_attachment_start_job(attachment, &reload->job);
@@ -176,11 +242,17 @@ static int start_reload(struct pl_attachment *attachment, struct pl_bytes module
 int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
                    void *state)
 {
-    return start_reload(attachment, modules, false, pl_bytes(NULL, 0), done, state);
+    return start_reload(attachment, modules, false, false, pl_bytes(NULL, 0), done, state);
+}
+
+int pl_node_force_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                         void *state)
+{
+    return start_reload(attachment, modules, false, true, pl_bytes(NULL, 0), done, state);
 }
 
 int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, struct pl_bytes samples,
                          pl_node_done_fn done, void *state)
 {
-    return start_reload(attachment, modules, true, samples, done, state);
+    return start_reload(attachment, modules, true, false, samples, done, state);
 }

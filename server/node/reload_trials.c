@@ -129,12 +129,12 @@ static struct pl_bytes find_others(const struct report *r, const struct pl_table
     return (struct pl_bytes){ 0 };
 }
 
-static int refuse_rule_error(const struct report *r, const struct pl_trial *trial)
+static int refuse_new_error(const struct report *r, const struct pl_trial *trial)
 {
     const struct pl_reason *error =
-        trial->rule_errors.items > 0 ? &trial->rule_errors.error : &trial->migration.error;
+        trial->new_errors.items > 0 ? &trial->new_errors.error : &trial->migration.error;
 
-    if (trial->before == trial->after || (trial->rule_errors.items == 0 && !pl_rules_has_raised(error)))
+    if (trial->before == trial->after || (trial->new_errors.items == 0 && !pl_rules_has_raised(error)))
         return 0;
     pl_reason_set(r->why, PL_ECONFIG, "the table %.*s has an item for which its module would fail: %s",
                   (int)trial->after->name.len, trial->after->name.data, error->text);
@@ -155,7 +155,7 @@ static int try_table(const struct report *r, const struct pl_table *before, cons
         if (r->samples != NULL && (trial.tried > 0 || rc == 1))
             add_sample(r, &trial, rc == 1);
         if (rc >= 0)
-            rc = refuse_rule_error(r, &trial);
+            rc = refuse_new_error(r, &trial);
     }
     pl_trial_deinit(&trial);
     return rc < 0 ? rc : 0;

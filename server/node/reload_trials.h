@@ -7,7 +7,8 @@
 /**
  * Try the tables that `script` defines on their items (engine/execute/trial.h). Append the fields `migrations` and `samples` of
  * RELOAD CHECK, each after a comma, unless they are empty. `samples` is as for pl_node_check_reload(). Call it on the shard's thread.
- * PL_ECONFIG: a changed table has an item for which a rule of Lua raises an error. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
+ * PL_ECONFIG: a changed table has an item for which a `project` newly fails, or a migration breaks a rule of Lua. PL_ENOMEM,
+ * PL_EIO, PL_ECORRUPT.
  */
 int pl_reload_trials_write(struct pl_shard *shard, struct pl_script *script, const struct pl_tables *before,
                            const struct pl_tables *after, struct pl_bytes samples, struct pl_buf *out,

@@ -187,6 +187,26 @@ int pl_script_folder_pack(const char *path, struct pl_buf *packed, struct pl_rea
     return rc;
 }
 
+int64_t pl_script_folder_modified_ms(const char *path, struct pl_bytes packed)
+{
+    struct pl_script_file file;
+    int64_t newest_ms = 0;
+
+    for (size_t offset = 0; pl_pack_next(packed, &offset, &file);) {
+        char file_path[PATH_MAX];
+        struct stat status;
+        int64_t ms;
+
+        if ((size_t)snprintf(file_path, sizeof file_path, "%s/%.*s", path, (int)file.name.len,
+                             file.name.data) >= sizeof file_path ||
+            stat(file_path, &status) != 0)
+            continue;
+        ms = (int64_t)status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
+        newest_ms = ms > newest_ms ? ms : newest_ms;
+    }
+    return newest_ms;
+}
+
 /* ---- why a file is missing --------------------------------------------------------------------------- */
 
 #define FOR_OTHER_LUA "is for another version of Lua: install it with luarocks --lua-version 5.4"

@@ -11,6 +11,9 @@
  */
 int pl_script_folder_pack(const char *path, struct pl_buf *packed, struct pl_reason *why);
 
+/** The time of the newest file of a set that was just packed from `path`, in ms since 1970. */
+int64_t pl_script_folder_modified_ms(const char *path, struct pl_bytes packed);
+
 /**
  * If `why` says that require() has not found a file, add what the directory has in its place: a C library, a link that was
  * not followed, or a rock for another version of Lua. A packed set has no trace of these.

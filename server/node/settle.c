@@ -88,6 +88,9 @@ static int check_table(struct pl_attachment *attachment, const struct pl_table *
                                   UINT16_MAX) > 0)
             rc = pl_reason_set(why, PL_EREJECTED, "the unique index %.*s/%.*s has duplicates",
                                NAME(table->name), NAME(table->indexes[i].name));
+        else if (pl_index_is_stopped(&table->indexes[i]))
+            rc = pl_reason_set(why, PL_ESCRIPT, "the fill of the index %.*s/%.*s has stopped at an item",
+                               NAME(table->name), NAME(table->indexes[i].name));
         else if (pl_index_fill_id(&table->indexes[i]) != 0)
             rc = pl_reason_set(why, PL_EINUSE, "the index %.*s/%.*s is being built", NAME(table->name),
                                NAME(table->indexes[i].name));

@@ -1483,6 +1483,40 @@ return {
     end,
   },
   {
+    name = "stopped_fill", format = 4, -- also the marked values of a local unique index
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Twins {"partition_key":"P:S","sort_key":"K:N"}
+        BATCH WRITE {"Twins":{"put":[{"P":"p","K":1,"V":1},{"P":"p","K":2,"V":1},{"P":"p","K":3,"V":2}]}}
+        ALTER Twins {"indexes":{"ByV":{"sort_key":"V:N","unique":true}}}
+        CREATE Links {"partition_key":"Id:N"}
+        PUT Links {"Id":1}
+      ]])
+      await(stage, "DESCRIBE Twins", '"duplicates"')
+      stage:stop()
+      assert(io.open(stage.folder .. "/scripts/links.lua", "w")):write([[
+        return { table = "Links", partition_key = "Id:N",
+        indexes = { ByUrl = { partition_key = "Url:S", project = function(l) return { Url = l.Url:lower() } end } } }
+      ]]):close()
+      stage:serve(BEGIN_MS)
+      await(stage, "DESCRIBE Links", '"stopped"')
+      stage:kill()
+    end,
+    ask = function(say)
+      say "check"
+      say.at(BEGIN_MS)
+      all(say, [[
+        SCAN Twins/ByV DUPLICATES
+        DESCRIBE Twins
+        DEL Twins {"P":"p","K":2}
+        DESCRIBE Twins
+        PUT Links {"Id":1,"Url":"A"}
+      ]])
+      say.await("SCAN Links/ByUrl", '"count":1')
+    end,
+  },
+  {
     name = "null_left_out", format = 4, scripts = "index_lists", -- by a release without index-skips
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

@@ -488,6 +488,12 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     return 0;
 }
 
+int pl_node_force_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                         void *state)
+{
+    return pl_node_reload(attachment, modules, done, state);
+}
+
 int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, struct pl_bytes samples,
                          pl_node_done_fn done, void *state)
 {

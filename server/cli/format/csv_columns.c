@@ -276,7 +276,7 @@ static void check_ttl(const struct pl_column *column, struct pl_buf *problems)
     if (column->type != PL_COLUMN_S || count_of(column, PRESENT & ~NUMBERS) == 0)
         return;
     show_problem(problems, column, PRESENT & ~NUMBERS, 0, "it is the ttl, and text never expires. ");
-    pl_buf_append_format(problems, "Write seconds since 1970, or add --type '%.*s:S' to keep the text",
+    pl_buf_append_format(problems, "Write seconds since 1970, or add --raw --type '%.*s:S' to keep the text",
                          (int)column->name.len, column->name.data);
 }
 

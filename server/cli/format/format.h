@@ -17,11 +17,13 @@ struct pl_row {
     struct pl_item item; /* DELETE: the key */
     const char *reason;  /* REJECTED */
     const char *file;
-    uint64_t line;          /* where it begins, from 1 */
-    struct pl_bytes text;   /* as the file has it */
-    bool has_replaced;      /* set once the row is written: an item with its key was there */
-    bool is_truncated;      /* the row is too long, and `text` is only its beginning */
-    bool is_plain_json;     /* and not CSV, or DynamoDB's typed JSON */
+    uint64_t line;        /* where it begins, from 1 */
+    struct pl_bytes text; /* as the file has it */
+    bool has_replaced;    /* set once the row is written: an item with its key was there */
+    bool is_truncated;    /* the row is too long, and `text` is only its beginning */
+    bool is_plain_json;   /* and not CSV, or DynamoDB's typed JSON */
+    bool
+        keeps_any_ttl; /* set by an import: it comes from DynamoDB, and has a time to live that only DynamoDB takes */
     bool is_change;         /* of an incremental export, where a key may come again */
     struct pl_bytes header; /* of a CSV file; otherwise empty */
 };

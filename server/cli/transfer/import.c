@@ -8,6 +8,7 @@
 #include "cli/transfer/preview.h"
 #include "cli/transfer/progress.h"
 #include "cli/transfer/seen_keys.h"
+#include "engine/execute/expiry.h"
 #include "model/json/tree.h"
 
 #include <inttypes.h>
@@ -116,6 +117,19 @@ static void check_spelling(struct importer *importer, struct pl_row *row)
     }
 }
 
+/* The server would refuse the row, unless its item has that value already. So only a dry run rejects it here. */
+static void check_ttl(struct importer *importer, struct pl_row *row)
+{
+    struct pl_clock clock = pl_clock_system();
+
+    if (pl_expiry_check_change(importer->table, NULL, NULL, row->item, pl_clock_wall_ms(&clock),
+                               &importer->refusal) == 0)
+        return;
+    row->keeps_any_ttl = !row->is_plain_json && row->header.len == 0;
+    if (importer->transfer->is_dry_run && !row->keeps_any_ttl)
+        reject(row, importer->refusal.text);
+}
+
 static int check_key(struct importer *importer, struct pl_row *row)
 {
     int rc = (row->kind == PL_ROW_PUT ? pl_seen_keys_put : pl_seen_keys_delete)(
@@ -177,6 +191,8 @@ static int check_row(struct importer *importer, struct pl_row *row)
         reject(row, "the row is a delete, and --if-absent changes no existing item");
     if (row->kind == PL_ROW_PUT && row->is_plain_json && !transfer->is_raw)
         check_spelling(importer, row);
+    if (row->kind == PL_ROW_PUT && importer->table->ttl_attribute.len > 0 && !transfer->is_raw)
+        check_ttl(importer, row);
     if (row->kind == PL_ROW_PUT && importer->table->index_count > 0)
         rc = omit_blank_index_keys(importer, row);
     if (rc != 0 || row->kind == PL_ROW_REJECTED || row->is_change || transfer->keeps_last_duplicate)
@@ -335,6 +351,7 @@ static int preview_file(struct importer *importer, struct pl_reason *why)
 {
     int rc = pl_preview_open(&importer->preview, importer->table, why);
 
+    importer->preview.may_replace_rows = importer->transfer->keeps_last_duplicate;
     return rc != 0 ? rc : pl_preview_close(&importer->preview, read_file(importer, why), why);
 }
 

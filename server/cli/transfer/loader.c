@@ -48,6 +48,8 @@ static int enqueue(struct pl_loader *loader, const struct pl_row *row)
         }
         if (loader->is_raw)
             pl_buf_append_bytes(queue, pl_str(" RAW"));
+        else if (row->keeps_any_ttl)
+            pl_buf_append_bytes(queue, pl_str(" DYNAMODB"));
     }
     if (pl_buf_status(queue) != 0)
         return PL_ENOMEM;

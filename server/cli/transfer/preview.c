@@ -2,6 +2,7 @@
 #include "cli/transfer/preview.h"
 
 #include "cli/transfer/progress.h"
+#include "engine/execute/unique.h"
 #include "model/json/json.h"
 #include "model/vector/floats.h"
 
@@ -11,8 +12,16 @@ enum { ROWS_SHOWN = 5 };
 
 int pl_preview_open(struct pl_preview *preview, const struct pl_table *table, struct pl_reason *why)
 {
+    int rc;
+
     *preview = (struct pl_preview){ .table = table };
-    return pl_output_open(&preview->output, NULL, why);
+    preview->values = pl_arena_zalloc(&preview->names, table->index_count, sizeof *preview->values);
+    if (preview->values == NULL)
+        return PL_ENOMEM;
+    rc = pl_output_open(&preview->output, NULL, why);
+    if (rc != 0)
+        pl_arena_deinit(&preview->names);
+    return rc;
 }
 
 static int check_keys(const struct pl_key_schema *keys, bool are_required, struct pl_item item,
@@ -54,6 +63,32 @@ static int check_row(const struct pl_table *table, const struct pl_row *row, str
     return rc;
 }
 
+/* Only the server can compute a value. */
+static bool has_known_values(const struct pl_index *index)
+{
+    return (index->is_unique || index->has_claims) && index->projection != PL_PROJECT_FUNCTION;
+}
+
+/* PL_EREJECTED: an earlier row has one of its unique values. The row then takes none of the others. */
+static int take_values(struct pl_preview *preview, struct pl_item item, uint32_t first, struct pl_reason *why)
+{
+    const struct pl_index *index;
+    int rc;
+
+    while (first < preview->table->index_count && !has_known_values(&preview->table->indexes[first]))
+        first++;
+    if (first == preview->table->index_count)
+        return 0;
+    index = &preview->table->indexes[first];
+    rc = pl_seen_keys_put(&preview->values[first], &index->keys, item);
+    if (rc != 0)
+        return rc == PL_EEXISTS ? pl_unique_explain(index, NULL, why) : rc;
+    rc = take_values(preview, item, first + 1, why);
+    return rc == PL_EREJECTED && pl_seen_keys_delete(&preview->values[first], &index->keys, item) != 0
+               ? PL_ENOMEM
+               : rc;
+}
+
 static int collect_types(struct pl_preview *preview, struct pl_bytes item)
 {
     struct pl_bytes name;
@@ -80,9 +115,13 @@ static int collect_types(struct pl_preview *preview, struct pl_bytes item)
 int pl_preview_add(struct pl_preview *preview, const struct pl_row *row, struct pl_reason *why)
 {
     struct pl_reason reason;
-    int rc;
+    int rc = check_row(preview->table, row, &reason);
 
-    if (check_row(preview->table, row, &reason) != 0) {
+    if (rc == 0 && row->kind == PL_ROW_PUT && !row->is_change && !preview->may_replace_rows)
+        rc = take_values(preview, row->item, 0, &reason);
+    if (rc == PL_ENOMEM)
+        return rc;
+    if (rc != 0) {
         if (preview->rejected_count++ < ROWS_SHOWN)
             pl_progress_note("%s:%" PRIu64 ": %s", row->file, row->line, reason.text);
         return 0;
@@ -130,6 +169,8 @@ int pl_preview_close(struct pl_preview *preview, int rc, struct pl_reason *why)
         pl_progress_note("dry run: %" PRIu64 " to put, %" PRIu64 " to delete; nothing was written",
                          preview->put_count, preview->delete_count);
     }
+    for (uint32_t i = 0; i < preview->table->index_count; i++)
+        pl_seen_keys_deinit(&preview->values[i]);
     pl_arena_deinit(&preview->names);
     if (rc == 0 && preview->rejected_count > 0)
         return pl_reason_set(why, PL_EREJECTED, "%" PRIu64 " %s would be rejected", preview->rejected_count,

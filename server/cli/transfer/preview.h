@@ -4,12 +4,16 @@
 
 #include "cli/format/format.h"
 #include "cli/format/output.h"
+#include "cli/transfer/seen_keys.h"
 
 enum { PL_PREVIEW_ATTRIBUTES_MAX = 200 };
 
 /** What `import --dry-run` does with rows instead of writing them: it prints the first items, and collects types. */
 struct pl_preview {
     const struct pl_table *table;
+    bool
+        may_replace_rows; /* a later row may free the unique values of an earlier one, so they are not compared */
+    struct pl_seen_keys *values; /* for each index */
     uint64_t put_count, delete_count, rejected_count;
     struct pl_preview_attribute {
         struct pl_bytes name;

@@ -251,9 +251,10 @@ static void add_summary(const struct entry *entry)
         pl_reason_set(&summary, 0, "has stopped");
     else if (entry->kind == INDEX)
         pl_reason_set(&summary, 0,
-                      has_state(row, "paused")   ? "may refuse writes until it is filled"
-                      : has_state(row, "shared") ? "has duplicates: scan it with DUPLICATES"
-                                                 : "has stopped at duplicates");
+                      has_state(row, "paused")    ? "may refuse writes until it is filled"
+                      : has_state(row, "stopped") ? "has stopped at an item: see STATS of its table"
+                      : has_state(row, "shared")  ? "has duplicates: scan it with DUPLICATES"
+                                                  : "has stopped at duplicates");
     else
         pl_reason_set(&summary, 0, "%s", text_of(row, "event"));
     pl_json_add_text(row, "summary", summary.text);

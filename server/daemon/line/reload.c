@@ -206,7 +206,8 @@ bool pl_reload_run(struct pl_request *request)
 {
     int rc = request->line.only_checks
                  ? begin_check(request)
-                 : pl_node_reload(pl_request_attachment(request), request->modules, reloaded, request);
+                 : (request->line.is_forced ? pl_node_force_reload : pl_node_reload)(
+                       pl_request_attachment(request), request->modules, reloaded, request);
 
     return rc != 0 && pl_request_end(request, rc);
 }

@@ -255,7 +255,7 @@ static void write_tables(const struct look *look, struct pl_buf *out)
         write_number(out, ":{\"version\":", table->version);
         write_number(out, ",\"ids\":[", table->id);
         for (uint32_t j = 0; j < table->index_count; j++)
-            if (pl_index_fill_id(&table->indexes[j]) == 0)
+            if (pl_index_unfinished_fill_id(&table->indexes[j]) == 0)
                 write_number(out, ",", table->indexes[j].id);
         pl_buf_append_bytes(out, pl_str("]}"));
     }

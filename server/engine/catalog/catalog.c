@@ -53,6 +53,13 @@ struct pl_bytes pl_catalog_accepted_key(void)
     return pl_bytes(key, sizeof key);
 }
 
+struct pl_bytes pl_catalog_former_modules_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 7 };
+
+    return pl_bytes(key, sizeof key);
+}
+
 static struct pl_bytes upper_features_key(void)
 {
     static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 4 };
@@ -92,7 +99,8 @@ static bool is_terms_key(struct pl_bytes key)
 bool pl_catalog_is_of_cluster(struct pl_bytes key)
 {
     return pl_bytes_equal(key, pl_catalog_modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key()) ||
-           pl_bytes_equal(key, pl_catalog_version_key());
+           pl_bytes_equal(key, pl_catalog_version_key()) ||
+           pl_bytes_equal(key, pl_catalog_former_modules_key());
 }
 
 int pl_catalog_init(struct pl_catalog *catalog)

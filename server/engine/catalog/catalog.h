@@ -42,10 +42,15 @@
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 05 ▸ table id u32
  *     value   01
  *
- * The last record has the code that a single server has accepted (engine/shard/accepted_code.h). 0.6.0 ignores it:
+ * One record has the code that a single server has accepted (engine/shard/accepted_code.h). 0.6.0 ignores it:
  *
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 06
  *     value   (hash of the text u64 ▸ hash with the files that it may require u64) for each top-level file
+ *
+ * The last one has the sets of modules that a cluster has replaced (engine/shard/former_modules.h). 0.7.0 ignores it:
+ *
+ *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 07
+ *     value   (hash of the set u64 ▸ when it was replaced, in ms, u64) for each, the oldest first
  *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
@@ -132,6 +137,8 @@ struct pl_bytes pl_catalog_bookmark_key(void);
 struct pl_bytes pl_catalog_version_key(void);
 
 struct pl_bytes pl_catalog_accepted_key(void);
+
+struct pl_bytes pl_catalog_former_modules_key(void);
 
 /** The packed set, as a view into the snapshot. PL_ENOTFOUND: there is none. PL_ECORRUPT: it has another hash than it says. */
 int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out);

@@ -506,10 +506,12 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
     bool is_alike = old != NULL && same_entries(old, index);
 
     index->has_duplicates = false;
+    index->fill_mode = PL_FILL_SKIPS;
     if (is_alike && !old->has_duplicates && same_function(old, index, same_code) &&
         (has_all_items || !takes_more_nulls(old, index))) {
         index->id = old->id;
         index->state = old->state;
+        index->fill_mode = old->fill_mode;
         index->rebuild_id = old->rebuild_id;
         index->is_rebuilding = old->is_rebuilding;
     } else if (is_alike && old->state == PL_INDEX_ACTIVE && !index->has_claims) {
@@ -525,6 +527,20 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
         index->id = pl_catalog_draw_id(catalog, change);
         index->state = PL_INDEX_BACKFILLING;
     }
+}
+
+/* A restored table gets the computed indexes of its module although nobody has changed that. */
+static void choose_fill_modes(const struct pl_catalog *catalog, uint32_t first_new_id,
+                              const struct pl_table *current, struct pl_table *table)
+{
+    bool is_restored = current->origin.source_id != 0 && !pl_table_is_defined_by_module(current);
+
+    if ((catalog->features & PL_FEATURE_RELEASE_8) == 0 || is_restored)
+        return;
+    for (struct pl_index *index = table->indexes; index < table->indexes + table->index_count; index++)
+        if (index->projection == PL_PROJECT_FUNCTION && index->state == PL_INDEX_BACKFILLING &&
+            pl_index_fill_id(index) >= first_new_id)
+            index->fill_mode = PL_FILL_STOPS;
 }
 
 int pl_schema_compare(const struct pl_table *a, const struct pl_table *b, bool *same)
@@ -559,6 +575,7 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     bool same_code = pl_catalog_code(catalog, current->id) == code_hash, same;
     /* Only a restore renames a table. It has put the items after the indexes were made, so none was left out. */
     bool ends_restore = !pl_bytes_equal(current->name, definition->name);
+    uint32_t first_new_id = catalog->next_id;
     struct pl_table *table;
     int rc;
 
@@ -578,6 +595,8 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     for (uint32_t i = 0; i < table->index_count; i++)
         carry_over_index(catalog, find_predecessor(current, table, &table->indexes[i]), &table->indexes[i],
                          same_code, ends_restore, change);
+    if (!ends_restore && table->index_count > 0)
+        choose_fill_modes(catalog, first_new_id, current, table);
     carry_over_expiry(catalog, current, table, change);
     carry_over_collections(catalog, current, table, change);
     carry_over_stream(catalog, current, table, now_ms, change);
@@ -670,10 +689,12 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
         return rc;
     copy->version++;
     for (uint32_t i = 0; i < copy->index_count; i++) {
-        if (copy->indexes[i].has_duplicates)
+        if (pl_index_is_stopped(&copy->indexes[i]))
             continue;
-        if (pl_index_fill_id(&copy->indexes[i]) == id)
+        if (pl_index_fill_id(&copy->indexes[i]) == id) {
             copy->indexes[i].state = PL_INDEX_ACTIVE;
+            copy->indexes[i].fill_mode = PL_FILL_SKIPS;
+        }
         if (copy->indexes[i].rebuild_id == id)
             copy->indexes[i].is_rebuilding = false;
     }
@@ -688,31 +709,61 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
     return rc != 0 || origin.fill_id != id ? rc : pl_schema_end_restore(catalog, origin, change);
 }
 
-static int mark_duplicates(struct pl_catalog *catalog, const struct pl_table *table, uint32_t position,
-                           struct pl_buf *change)
+const struct pl_index *pl_schema_find_fill(const struct pl_catalog *catalog, uint32_t fill_id,
+                                           const struct pl_table **table)
 {
+    for (uint32_t t = 0; t < catalog->tables->count && fill_id != 0; t++) {
+        *table = catalog->tables->tables[t];
+        for (uint32_t i = 0; i < (*table)->index_count; i++)
+            if (pl_index_unfinished_fill_id(&(*table)->indexes[i]) == fill_id)
+                return &(*table)->indexes[i];
+    }
+    return NULL;
+}
+
+typedef void (*change_fill_fn)(struct pl_catalog *catalog, struct pl_index *index, struct pl_buf *change);
+
+static int change_fill(struct pl_catalog *catalog, uint32_t fill_id, bool is_stopped, change_fill_fn apply,
+                       struct pl_buf *change)
+{
+    const struct pl_table *table;
+    const struct pl_index *index = pl_schema_find_fill(catalog, fill_id, &table);
     struct pl_table *copy;
-    int rc = pl_table_copy(table, &copy);
+    int rc = index == NULL || pl_index_is_stopped(index) != is_stopped ? PL_ENOTFOUND
+                                                                       : pl_table_copy(table, &copy);
 
     if (rc != 0)
         return rc;
     copy->version++;
-    copy->indexes[position].has_duplicates = true;
+    apply(catalog, &copy->indexes[index - table->indexes], change);
     rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, table->id), change);
     pl_table_unref(copy);
     return rc;
 }
 
+static void stop(struct pl_catalog *, struct pl_index *index, struct pl_buf *)
+{
+    if (index->fill_mode == PL_FILL_STOPS)
+        index->fill_mode = PL_FILL_IS_STOPPED;
+    else
+        index->has_duplicates = index->is_unique;
+}
+
+/* Partitions may have moved meanwhile. With a new id, no group trusts its bookmark, or takes its part for finished. */
+static void resume(struct pl_catalog *catalog, struct pl_index *index, struct pl_buf *change)
+{
+    index->fill_mode = PL_FILL_STOPS;
+    index->rebuild_id = pl_catalog_draw_id(catalog, change);
+}
+
 int pl_schema_stop_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_buf *change)
 {
-    for (uint32_t t = 0; t < catalog->tables->count && fill_id != 0; t++) {
-        const struct pl_table *table = catalog->tables->tables[t];
+    return change_fill(catalog, fill_id, false, stop, change);
+}
 
-        for (uint32_t i = 0; i < table->index_count; i++)
-            if (table->indexes[i].is_unique && pl_index_fill_id(&table->indexes[i]) == fill_id)
-                return mark_duplicates(catalog, table, i, change);
-    }
-    return PL_ENOTFOUND;
+int pl_schema_resume_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_buf *change)
+{
+    return change_fill(catalog, fill_id, true, resume, change);
 }
 
 /* The index starts again with an empty keyspace. */
@@ -724,6 +775,8 @@ static int restart_index(struct pl_catalog *catalog, struct pl_index *index, str
     index->state = PL_INDEX_BACKFILLING;
     index->rebuild_id = 0;
     index->is_rebuilding = index->has_duplicates = false;
+    if (index->fill_mode == PL_FILL_IS_STOPPED)
+        index->fill_mode = PL_FILL_STOPS;
     return rc;
 }
 

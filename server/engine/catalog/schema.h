@@ -74,7 +74,14 @@ int pl_schema_copy_global(struct pl_table *table, const struct pl_global *global
 /** Read CREATE's definition, which may have no functions: those come from modules. */
 int pl_schema_parse(struct pl_bytes text, struct pl_table **out, struct pl_reason *why);
 
-/** The backfill or rebuild of a unique index has found duplicates. PL_ENOTFOUND: no such work is under way. */
+/** The index with this pl_index_unfinished_fill_id(), and its table. NULL: there is none. */
+const struct pl_index *pl_schema_find_fill(const struct pl_catalog *catalog, uint32_t fill_id,
+                                           const struct pl_table **table);
+
+/** Let a backfill that is PL_FILL_IS_STOPPED begin again, under a new id. Its entries stay. PL_ENOTFOUND: it is not stopped. */
+[[nodiscard]] int pl_schema_resume_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_buf *change);
+
+/** A backfill has met an item for which its function fails, or else duplicates. PL_ENOTFOUND: no such work is under way. */
 int pl_schema_stop_fill(struct pl_catalog *catalog, uint32_t fill_id, struct pl_buf *change);
 
 #endif

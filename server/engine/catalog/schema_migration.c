@@ -82,18 +82,6 @@ int pl_schema_check_migrations(const struct pl_table *current, const struct pl_t
     return rc;
 }
 
-/* The latest migration of `current`, if `table` is the first not to list it. Otherwise NULL. */
-static const struct pl_migration *find_removed(const struct pl_table *current,
-                                               const struct pl_table *previous, const struct pl_table *table)
-{
-    const struct pl_migration *last;
-
-    if (current->migration_count == 0)
-        return NULL;
-    last = &current->migrations[current->migration_count - 1];
-    return has_name(table, last->name) || (previous != NULL && !has_name(previous, last->name)) ? NULL : last;
-}
-
 bool pl_schema_migration_was_edited(const struct pl_table *current, const struct pl_migration *listed)
 {
     const struct pl_migration *old = find(current, listed->name);
@@ -102,14 +90,19 @@ bool pl_schema_migration_was_edited(const struct pl_table *current, const struct
            old->code_hash != listed->code_hash;
 }
 
-const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *current,
-                                                      const struct pl_table *previous,
-                                                      const struct pl_table *table)
+int pl_schema_check_rollback(const struct pl_table *current, const struct pl_table *table,
+                             struct pl_reason *why)
 {
-    for (uint32_t i = 0; i < table->migration_count; i++)
-        if (!has_name(current, table->migrations[i].name))
-            return NULL;
-    return find_removed(current, previous, table);
+    const struct pl_migration *last =
+        current->migration_count > 0 ? &current->migrations[current->migration_count - 1] : NULL;
+
+    if (last == NULL || last->id != 0 || has_name(table, last->name))
+        return 0;
+    return pl_reason_set(
+        why, PL_EINVALID,
+        "migrations: the items of %.*s have passed the migration %.*s, which this module lacks. "
+        "If its code is right for their new shape, list { name = \"%.*s\" }",
+        NAME(current->name), NAME(last->name), NAME(last->name));
 }
 
 /*

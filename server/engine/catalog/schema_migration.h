@@ -24,13 +24,9 @@ int pl_schema_check_migrations(const struct pl_table *current, const struct pl_t
 /** True if a module has `listed` with another function than the one that `current` has finished. */
 bool pl_schema_migration_was_edited(const struct pl_table *current, const struct pl_migration *listed);
 
-/**
- * The table's newest migration, if a module's `table` has stopped listing it and adds none, as after a rollback. Otherwise NULL.
- * `previous` is the definition in the module that it replaces, or NULL if that is unknown, as after a start.
- */
-const struct pl_migration *pl_schema_find_rolled_back(const struct pl_table *current,
-                                                      const struct pl_table *previous,
-                                                      const struct pl_table *table);
+/** PL_EINVALID if a module's `table` lacks the newest migration of `current`, which is finished, as after a rollback. */
+[[nodiscard]] int pl_schema_check_rollback(const struct pl_table *current, const struct pl_table *table,
+                                           struct pl_reason *why);
 
 /** True if the index would be filled from items of the old shape: it came with an unfinished migration, or has a new function. */
 bool pl_schema_index_follows_migration(const struct pl_table *table, const struct pl_index *index);

@@ -58,6 +58,7 @@ static int copy_for_backup(const struct pl_table *table, struct pl_table **out)
         index.id = index.rebuild_id = 0;
         index.is_rebuilding = index.has_duplicates = false;
         index.state = PL_INDEX_ACTIVE;
+        index.fill_mode = PL_FILL_SKIPS;
         if (index.projection != PL_PROJECT_FUNCTION)
             copy->indexes[kept++] = index;
     }

@@ -299,6 +299,7 @@ static void forget_data(struct pl_table *table)
     table->versions_filling = false;
     for (uint32_t i = 0; i < table->index_count; i++) {
         table->indexes[i].state = PL_INDEX_ACTIVE;
+        table->indexes[i].fill_mode = PL_FILL_SKIPS;
         table->indexes[i].rebuild_id = 0;
         table->indexes[i].is_rebuilding = false;
     }

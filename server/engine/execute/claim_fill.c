@@ -63,6 +63,16 @@ int pl_claim_fill_admit(const struct pl_index_work *work, const struct pl_index 
                                                   : compare_plain(&quiet, index, before, after);
     if (rc != ADDS_VALUE)
         return rc;
+    /* The fill cannot end without this correction. If its value is taken, that is a duplicate like those that the fill finds. */
+    if (before != NULL && index->fill_mode != PL_FILL_SKIPS &&
+        pl_computed_function_fails(work, index, *before))
+        return 0;
+    if (index->fill_mode == PL_FILL_IS_STOPPED)
+        return pl_reason_set(
+            why, PL_EOVERLOAD,
+            "the unique index %.*s takes no new values, because its fill has stopped at an item: "
+            "see STATS %.*s",
+            (int)index->name.len, index->name.data, (int)work->table->name.len, work->table->name.data);
     return pl_reason_set(why, PL_EOVERLOAD, "the unique index %.*s" PL_WORDS_BEING_FILLED "the write",
                          (int)index->name.len, index->name.data);
 }

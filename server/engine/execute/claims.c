@@ -2,6 +2,7 @@
 #include "engine/execute/claims.h"
 
 #include "engine/execute/lock_table.h"
+#include "engine/execute/unique.h"
 
 #include <stdio.h>
 
@@ -48,20 +49,6 @@ static void set_duplicate(struct pl_operation *write, const struct pl_index *ind
 }
 
 /* It does not name the other item, because a client that may only write must not learn of it. */
-static void explain(const struct pl_index *index, struct pl_reason *why)
-{
-    const struct pl_key_attribute *attribute;
-    char names[PL_REASON_MAX];
-    size_t len = 0;
-
-    names[0] = '\0';
-    for (uint32_t i = 0; len < sizeof names && (attribute = attribute_at(&index->keys, i)) != NULL; i++)
-        len += (size_t)snprintf(names + len, sizeof names - len, "%s%.*s", i == 0 ? "" : " and ",
-                                NAME(attribute->name));
-    pl_reason_set(why, PL_EREJECTED, PL_DUPLICATE_REFUSAL "%.*s already has an item with this %s",
-                  NAME(index->name), names);
-}
-
 int pl_claims_refuse(struct pl_operation *write, const struct pl_claim_change *change, struct pl_reason *why)
 {
     const struct pl_index *index = pl_claim_change_index(change, write->plan.table);
@@ -69,7 +56,7 @@ int pl_claims_refuse(struct pl_operation *write, const struct pl_claim_change *c
     if (write->reply.rc != 0)
         return PL_EREJECTED;
     if (index != NULL) {
-        explain(index, why);
+        pl_unique_explain(index, write, why);
         set_duplicate(write, index, change->value);
     }
     write->reply.has_item = false;

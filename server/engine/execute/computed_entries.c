@@ -328,6 +328,8 @@ static int add_entry(struct job *job, struct pl_bytes computed, struct pl_comput
         rc = encode_key(job->index, &entry, entries->is_list ? job->item : NULL, &job->key_bytes, job->why);
     if (rc == OVERLONG)
         return skip_overlong(job);
+    if (rc == PL_ESCRIPT && job->work->has_wrong_key != NULL)
+        *job->work->has_wrong_key = true;
     if (rc == PL_ENOTFOUND && job->keyless.data == NULL)
         job->keyless = computed.len > 0 ? computed : pl_str("");
     if (rc != 0 || pl_computed_entries_find(entries, entry.key, &at))
@@ -460,6 +462,23 @@ static int compute_from_inputs(const struct pl_index_work *work, const struct pl
         work->warn(work, index, item, &text);
     pl_buf_deinit(&bytes);
     return rc;
+}
+
+bool pl_computed_function_fails(const struct pl_index_work *work, const struct pl_index *index,
+                                struct pl_item item)
+{
+    struct pl_index_work quiet = *work;
+    struct pl_computed_entries unused;
+    struct pl_reason unheard = { 0 };
+    bool has_wrong_key = false;
+
+    quiet.warn = NULL;
+    quiet.results = NULL;
+    quiet.is_fill = true;
+    quiet.has_wrong_key = &has_wrong_key;
+    return index->projection == PL_PROJECT_FUNCTION &&
+           pl_index_cannot_take(pl_computed_entries_of(&quiet, index, &item, &unused, &unheard)) &&
+           !has_wrong_key;
 }
 
 int pl_computed_entries_of(const struct pl_index_work *work, const struct pl_index *index,

@@ -58,4 +58,8 @@ int pl_computed_entry_place(const struct pl_index_work *work, const struct pl_in
                             const struct pl_computed_entries *entries, const struct pl_computed_entry *entry,
                             struct pl_place *out);
 
+/** Call the function, if the index has one, only to see whether it fails for `item`. A key of a wrong type is no such failure. */
+bool pl_computed_function_fails(const struct pl_index_work *work, const struct pl_index *index,
+                                struct pl_item item);
+
 #endif

@@ -3,7 +3,6 @@
 
 #include "engine/records/bucket.h"
 #include "engine/records/change.h"
-#include "engine/script/diagnostics/rules.h"
 
 #define LIST_NAME pl_bytes("", 1)
 
@@ -374,9 +373,4 @@ int pl_computed_index_release(const struct pl_index_work *work, const struct pl_
         rc = read_entry(&u, &out->place, u.old.all);
     out->item = u.old.all->item;
     return rc != 0 ? rc : remember(&u);
-}
-
-bool pl_computed_index_keeps_entries_after(const struct pl_reason *error)
-{
-    return pl_rules_has_raised(error);
 }

@@ -39,7 +39,4 @@ int pl_computed_index_update(const struct pl_index_work *work, const struct pl_i
 int pl_computed_index_release(const struct pl_index_work *work, const struct pl_index *index,
                               struct pl_item like, struct pl_index_entry *out);
 
-/** A rule of Lua that is newer than a module must lose nothing. So after its error, a rebuild leaves the item's old entries. */
-bool pl_computed_index_keeps_entries_after(const struct pl_reason *error);
-
 #endif

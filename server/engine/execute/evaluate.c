@@ -307,16 +307,16 @@ static int check_types(struct write *w)
                                         w->has_old ? &w->old : NULL, &w->evaluator->why);
 }
 
-/* As in DynamoDB, a client may write a time that never comes. Lua may not. `asked` is the item that before_write has got. */
+/* Only DynamoDB's API and raw writes may store a time that never comes. `asked` is the item that before_write has got. */
 static int check_ttl(struct write *w, struct pl_item asked)
 {
     enum pl_actor by = w->op->asked.actor;
-    bool is_of_lua = by == PL_ACTOR_TRIGGER || pl_actor_is_procedure(by) || pl_actor_is_migration(by);
+    bool is_exempt = by == PL_ACTOR_RAW || (by == PL_ACTOR_CLIENT && !pl_prepare_names_causes(w->op));
 
-    if (!is_of_lua && asked.bytes.data == w->new.bytes.data)
+    if (is_exempt && asked.bytes.data == w->new.bytes.data)
         return 0;
-    return pl_expiry_check_change(w->table, w->has_old ? &w->old : NULL, is_of_lua ? NULL : &asked, w->new,
-                                  &w->evaluator->why);
+    return pl_expiry_check_change(w->table, w->has_old ? &w->old : NULL, is_exempt ? &asked : NULL, w->new,
+                                  pl_clock_wall_ms(&w->evaluator->clock), &w->evaluator->why);
 }
 
 static int refuse_size(struct write *w)
@@ -565,6 +565,7 @@ static int write_effects(struct write *w)
     if (w->table->index_count > 0 && w->table->backup.kind == PL_BACKUP_NONE) {
         if (w->intent != NULL)
             work.claimed_indexes = w->intent->claimed_indexes;
+        work.names_causes = pl_prepare_names_causes(w->op);
         work.left_out = w->received != NULL ? w->received->left_out : NULL;
         rc = pl_index_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL, &local,
                              &w->evaluator->why);

@@ -37,32 +37,41 @@ static bool has_value(const struct pl_item *item, struct pl_bytes name, struct p
     return item != NULL && pl_item_find(*item, name, &found) && pl_value_equal(found, value);
 }
 
-/* As seconds, such a number is after the year 33000. As milliseconds, it is after 2001. */
-static bool is_too_large(struct pl_value value)
+const char *pl_expiry_describe_wrong_time(struct pl_value value, int64_t now_ms)
 {
     struct pl_number number, bound;
+    uint64_t second;
 
+    if (value.type != PL_TYPE_N)
+        return value.type == PL_TYPE_S ? "text" : NULL;
     pl_value_number(value, &number);
+    /* As seconds, such a number is after the year 33000. As milliseconds, it is after 2001. */
     pl_number_from_int64(INT64_C(1000000000000), &bound);
-    return pl_number_compare(&number, &bound) >= 0;
+    if (pl_number_compare(&number, &bound) >= 0)
+        return "10^12 or more, as milliseconds are";
+    /* The clock of a test may be in 1970. */
+    if (second_of(&number, &second) && second > 0 && second <= PL_EXPIRY_AGE_MAX_S &&
+        (int64_t)second + PL_EXPIRY_AGE_MAX_S < now_ms / 1000)
+        return "a duration";
+    return NULL;
 }
 
 int pl_expiry_check_change(const struct pl_table *table, const struct pl_item *stored,
-                           const struct pl_item *asked, struct pl_item after, struct pl_reason *why)
+                           const struct pl_item *asked, struct pl_item after, int64_t now_ms,
+                           struct pl_reason *why)
 {
     struct pl_bytes name = table->ttl_attribute;
     struct pl_value value;
+    const char *wrong =
+        pl_item_find(after, name, &value) ? pl_expiry_describe_wrong_time(value, now_ms) : NULL;
 
-    if (!pl_item_find(after, name, &value) ||
-        !(value.type == PL_TYPE_S || (value.type == PL_TYPE_N && is_too_large(value))) ||
-        has_value(stored, name, value) || has_value(asked, name, value))
+    if (wrong == NULL || has_value(stored, name, value) || has_value(asked, name, value))
         return 0;
     return pl_reason_set(
         why, PL_EINVALID,
         "the time to live %.*s of %.*s is %s, so the item would never expire: write a number "
         "of seconds since 1970, or 0 for no expiry",
-        (int)name.len, name.data, (int)table->name.len, table->name.data,
-        value.type == PL_TYPE_S ? "text" : "10^12 or more, as milliseconds are");
+        (int)name.len, name.data, (int)table->name.len, table->name.data, wrong);
 }
 
 bool pl_expiry_is_due(const struct pl_table *table, struct pl_item item, int64_t now_ms)

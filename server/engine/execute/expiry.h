@@ -24,12 +24,13 @@ bool pl_expiry_second(const struct pl_table *table, struct pl_item item, uint64_
 /** True when the attribute's exact value is less than now and not more than five years in the past. */
 bool pl_expiry_is_due(const struct pl_table *table, struct pl_item item, int64_t now_ms);
 
-/**
- * PL_EINVALID if `after` has text, or 10^12 or more, as its time to live. A value that `stored` or `asked` has too is accepted.
- * Those may be NULL.
- */
+/** NULL unless the value is meant as a time but would never come: it is text, 10^12 or more, or a duration of up to five years. */
+const char *pl_expiry_describe_wrong_time(struct pl_value value, int64_t now_ms);
+
+/** PL_EINVALID if `after` has such a time to live. A value that `stored` or `asked` has too is accepted. Those may be NULL. */
 int pl_expiry_check_change(const struct pl_table *table, const struct pl_item *stored,
-                           const struct pl_item *asked, struct pl_item after, struct pl_reason *why);
+                           const struct pl_item *asked, struct pl_item after, int64_t now_ms,
+                           struct pl_reason *why);
 
 /** Append the effects of a write on the item's entry. Either item may be NULL, not both. */
 int pl_expiry_update(const struct pl_index_work *work, const struct pl_item *before,

@@ -136,13 +136,33 @@ int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribu
     }
 }
 
+void pl_index_name_key(const struct pl_table *table, const struct pl_index *index,
+                       const struct pl_key_attribute *bad, struct pl_item item, struct pl_reason *why)
+{
+    struct pl_value value;
+    bool is_null = pl_item_find(item, bad->name, &value) && value.type == PL_TYPE_NULL;
+    struct pl_reason start;
+
+    if (why == NULL)
+        return;
+    start = *why;
+    pl_reason_set(why, PL_EINVALID, "%s (table %.*s, index %.*s has the key %.*s:%s%s)", start.text,
+                  (int)table->name.len, table->name.data, (int)index->name.len, index->name.data,
+                  (int)bad->name.len, bad->name.data, pl_type_name(bad->type),
+                  is_null ? ", which is null in the item: remove that attribute, or declare it as optional"
+                          : "");
+}
+
 static int key_failure(const struct pl_index_work *work, const struct pl_index *index,
                        enum pl_key_found found, const struct pl_key_attribute *bad, struct pl_item entry,
                        struct pl_reason *why)
 {
-    if (work->by_update)
-        return pl_index_update_failure(found, bad, why);
-    return pl_prepare_index_key_failure(found, index, bad, entry, why);
+    int rc = work->by_update ? pl_index_update_failure(found, bad, why)
+                             : pl_prepare_index_key_failure(found, index, bad, entry, why);
+
+    if (work->names_causes && (work->by_update || found == PL_KEY_TOO_LONG))
+        pl_index_name_key(work->table, index, bad, entry, why);
+    return rc;
 }
 
 static int encode_place(const struct pl_index_work *work, const struct pl_index *index, struct pl_item entry,

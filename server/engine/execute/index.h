@@ -23,8 +23,10 @@ struct pl_index_work {
     const struct pl_table *table;
     struct pl_table_script *script; /* NULL: no index of the table has a function */
     bool by_update;                 /* an UPDATE made the item, which has other sentences */
-    bool *lacks_entry;              /* is set if an index has no entry for the new item; may be NULL */
-    struct pl_arena *arena;         /* scratch that lives as long as the evaluation */
+    bool names_causes;              /* see pl_prepare_names_causes() */
+    bool *has_wrong_key;    /* is set if a function's entry is refused for the value of a key; may be NULL */
+    bool *lacks_entry;      /* is set if an index has no entry for the new item; may be NULL */
+    struct pl_arena *arena; /* scratch that lives as long as the evaluation */
     struct pl_buf *scratch;
     struct pl_buf *change;        /* receives the effects */
     struct pl_capacity *capacity; /* the sum that receives what they cost */
@@ -96,6 +98,10 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
 /** The message for an update that gives an index's key attribute a value that cannot be a key. Returns PL_EINVALID. */
 int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribute *bad,
                             struct pl_reason *why);
+
+/** Add the index and the attribute `bad` of `item` to a message of DynamoDB's that names neither. `why` may be NULL. */
+void pl_index_name_key(const struct pl_table *table, const struct pl_index *index,
+                       const struct pl_key_attribute *bad, struct pl_item item, struct pl_reason *why);
 
 /* ---- for computed_index.c --------------------------------------------------------------------------- */
 

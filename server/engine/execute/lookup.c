@@ -3,6 +3,7 @@
 
 #include "engine/execute/computed_index.h"
 #include "engine/execute/prepare_internal.h"
+#include "engine/execute/unique.h"
 #include "engine/records/claim.h"
 #include "model/matched_words.h"
 
@@ -10,11 +11,12 @@
 
 int pl_lookup_check_index(struct pl_operation *op)
 {
-    if (op->plan.index != NULL && op->plan.index->has_claims)
+    bool is_get = op->name == PL_OP_GET;
+
+    if (op->plan.index != NULL && (op->plan.index->has_claims || (op->plan.index->is_unique && !is_get)))
         return 0;
-    return pl_operation_refuse(op, PL_EINVALID,
-                               "%s needs a global index with unique = true, which %.*s is not",
-                               op->name == PL_OP_GET ? "a get by an index" : "DUPLICATES",
+    return pl_operation_refuse(op, PL_EINVALID, "%s index with unique = true, which %.*s is not",
+                               is_get ? "a get by an index needs a global" : "DUPLICATES needs an",
                                NAME(op->plan.index != NULL ? op->plan.index->name : op->plan.table->name));
 }
 
@@ -218,13 +220,43 @@ int pl_lookup_conclude(struct pl_read_context *context, struct pl_operation *op,
                                                              : check_attributes(op->plan.index, *item, value);
 }
 
+/* The key of a count has nothing of the item's own key, so the value alone gives its place. */
+static int is_counted_twice(const struct pl_write_view *view, uint32_t partition_count,
+                            const struct pl_index *index, struct pl_item entry)
+{
+    struct pl_keyspace space = { PL_KIND_LOCAL_INDEX, index->id, partition_count };
+    struct pl_buf pk = { 0 }, sk = { 0 };
+    struct pl_arena arena = { 0 };
+    struct pl_place place;
+    struct pl_key key;
+    uint64_t count = 0;
+    int rc = pl_key_schema_encode(&index->keys, entry, &pk, &sk, NULL) == PL_KEY_WHOLE ? pl_buf_status(&pk)
+                                                                                       : PL_ECORRUPT;
+
+    if (rc == 0)
+        rc = pl_buf_status(&sk);
+    if (rc == 0)
+        rc = pl_place_make(&place, &space, pl_buf_view(&pk), pl_buf_view(&sk), &arena);
+    if (rc == 0)
+        rc = pl_unique_key(index, &place, &key);
+    if (rc == 0)
+        rc = pl_unique_get(view, pl_key_view(&key), &count);
+    pl_buf_deinit(&pk);
+    pl_buf_deinit(&sk);
+    pl_arena_deinit(&arena);
+    return rc != 0 ? rc : count > 1;
+}
+
 int pl_lookup_is_shared(struct pl_read_context *context, const struct pl_index *index, struct pl_item entry)
 {
     struct pl_write_view view = view_of(context);
     struct pl_claim_record claim;
     struct pl_key key;
-    int rc = pl_lookup_claim_key(index, context->partition_count, entry, &key);
+    int rc;
 
+    if (index->is_unique)
+        return is_counted_twice(&view, context->partition_count, index, entry);
+    rc = pl_lookup_claim_key(index, context->partition_count, entry, &key);
     if (rc == 0)
         rc = pl_claim_get(&view, pl_key_view(&key), &claim);
     return rc != 0 ? rc : claim.count > 1;

@@ -18,7 +18,7 @@
 /** For pl_prepare_keys(): find the index, and the place that the present step reads. PL_EOVERLOAD: the index is being filled. */
 int pl_lookup_prepare(struct pl_operation *op, uint32_t partition_count);
 
-/** PL_EINVALID unless `op->plan.index` is a unique global index. */
+/** PL_EINVALID unless `op->plan.index` is unique, and for a GET also global. */
 int pl_lookup_check_index(struct pl_operation *op);
 
 /** Turn a FIND_OWNER that has returned a key into the READ_OWNER of that key. It is not prepared again. PL_ENOMEM. */

@@ -216,6 +216,8 @@ static int check_index_keys(struct pl_operation *op)
         found = pl_key_schema_encode(&index->keys, op->asked.item, &pk, &sk, &bad);
         if (found != PL_KEY_WHOLE && found != PL_KEY_MISSING)
             rc = pl_prepare_index_key_failure(found, index, bad, op->asked.item, pl_operation_why(op));
+        if (found == PL_KEY_TOO_LONG && pl_prepare_names_causes(op))
+            pl_index_name_key(op->plan.table, index, bad, op->asked.item, pl_operation_why(op));
     }
     pl_buf_deinit(&pk);
     pl_buf_deinit(&sk);
@@ -390,13 +392,33 @@ bool pl_prepare_names_causes(const struct pl_operation *op)
     return op->asked.params.literals || (op->parent != NULL && op->parent->asked.params.literals);
 }
 
+static bool is_about_start(const struct pl_operation *op)
+{
+    return pl_bytes_has_prefix(pl_str(pl_reason_text(op->reply.why, PL_EINVALID)), pl_str(BAD_STARTING_KEY));
+}
+
 /* DynamoDB's messages for these errors name neither the table nor its key. */
 static bool is_about_keys(const struct pl_operation *op)
 {
     const char *message = pl_reason_text(op->reply.why, PL_EINVALID);
 
-    return op->name == PL_OP_QUERY || strstr(message, SCHEMA_MISMATCH) != NULL ||
+    return op->name == PL_OP_QUERY || is_about_start(op) || strstr(message, SCHEMA_MISMATCH) != NULL ||
            strcmp(message, HASH_KEY_TOO_LONG) == 0 || strcmp(message, RANGE_KEY_TOO_LONG) == 0;
+}
+
+/* Those that `except`, which may be NULL, lacks. */
+static void list_keys(struct pl_buf *text, const char *before, const struct pl_key_schema *keys,
+                      const struct pl_key_schema *except)
+{
+    for (uint32_t i = 0; i < (uint32_t)keys->partition_count + keys->sort_count; i++) {
+        const struct pl_key_attribute *key =
+            i < keys->partition_count ? &keys->partition[i] : &keys->sort[i - keys->partition_count];
+
+        if (except != NULL && pl_key_schema_has(except, key->name))
+            continue;
+        pl_buf_append_format(text, "%s%.*s:%s", before, NAME(key->name), pl_type_name(key->type));
+        before = ", ";
+    }
 }
 
 static int name_keys(struct pl_operation *op)
@@ -410,13 +432,9 @@ static int name_keys(struct pl_operation *op)
     pl_buf_append_format(&text, "%.*s", NAME(op->plan.table->name));
     if (index != NULL)
         pl_buf_append_format(&text, ", index %.*s", NAME(index->name));
-    for (uint32_t i = 0; i < (uint32_t)keys->partition_count + keys->sort_count; i++) {
-        const struct pl_key_attribute *key =
-            i < keys->partition_count ? &keys->partition[i] : &keys->sort[i - keys->partition_count];
-
-        pl_buf_append_format(&text, "%s%.*s:%s", i == 0 ? " has the key " : ", ", NAME(key->name),
-                             pl_type_name(key->type));
-    }
+    list_keys(&text, " has the key ", keys, NULL);
+    if (index != NULL && is_about_start(op))
+        list_keys(&text, ", and a starting key also needs the item's ", &op->plan.table->keys, keys);
     if (pl_buf_status(&text) == 0)
         pl_operation_refuse(op, PL_EINVALID, "%s (table %.*s)", start.text, (int)text.len, text.data);
     pl_buf_deinit(&text);
@@ -518,8 +536,11 @@ static int make_room_for_capacity(struct pl_operation *op)
 int pl_prepare_children(struct pl_operation *op, const struct pl_tables *tables)
 {
     for (uint32_t i = 0; i < op->child_count; i++) {
-        int rc = pl_prepare_request(&op->children[i]);
+        int rc;
 
+        /* A child may go to another group without its parent. */
+        op->children[i].asked.params.literals |= op->asked.params.literals;
+        rc = pl_prepare_request(&op->children[i]);
         if (rc != 0)
             return pl_prepare_adopt(op, &op->children[i], rc);
     }

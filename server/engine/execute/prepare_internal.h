@@ -15,9 +15,10 @@
  */
 
 /* Beginnings of DynamoDB's sentences, and the arguments of "%.*s". */
-#define P               "One or more parameter values were invalid: "
-#define SCHEMA_MISMATCH "The provided key element does not match the schema"
-#define NAME(bytes)     (int)(bytes).len, (bytes).data
+#define P                "One or more parameter values were invalid: "
+#define BAD_STARTING_KEY "The provided starting key is invalid"
+#define SCHEMA_MISMATCH  "The provided key element does not match the schema"
+#define NAME(bytes)      (int)(bytes).len, (bytes).data
 
 /** The operation is refused with `sentence`. Returns PL_EINVALID. */
 int pl_prepare_refuse(struct pl_operation *op, const char *sentence);

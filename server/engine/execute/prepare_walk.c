@@ -4,8 +4,6 @@
 #include "engine/execute/lookup.h"
 #include "model/matched_words.h"
 
-#define BAD_STARTING_KEY "The provided starting key is invalid"
-
 bool pl_prepare_met_backfill(const struct pl_operation *op, int rc)
 {
     return rc == PL_EINVALID &&
@@ -56,7 +54,9 @@ static int find_index(struct pl_operation *op)
         return pl_operation_refuse(
             op, PL_EINVALID, PL_WORDS_BACKFILLING "%s secondary index: %.*s%s",
             op->plan.index->global ? "global" : "local", NAME(op->asked.walk.index_name),
-            op->plan.index->has_duplicates ? ". It has stopped at duplicates, which STATS lists" : "");
+            op->plan.index->has_duplicates        ? ". It has stopped at duplicates, which STATS lists"
+            : pl_index_is_stopped(op->plan.index) ? ". It has stopped at an item, which STATS lists"
+                                                  : "");
     if (op->asked.consistent && op->plan.index->global)
         return pl_prepare_refuse(op, "Consistent reads are not supported on global secondary indexes");
     return 0;
@@ -166,10 +166,15 @@ static int check_filter(struct pl_operation *op)
     return 0;
 }
 
-/* A query's filter sees only the index's entries. Even for a local index no item is fetched for it. */
+/*
+ * A filter sees only the index's entries, unless a scan fetches the items for its rows. DynamoDB refuses such a filter only in a
+ * query, so its API does the same.
+ */
 static int check_filter_projected(struct pl_operation *op)
 {
     if (op->plan.index == NULL || op->asked.walk.filters_entries)
+        return 0;
+    if (op->name == PL_OP_SCAN && (op->plan.walk.fetches_item || !pl_prepare_names_causes(op)))
         return 0;
     return check_held(op, pl_condition_paths(op->plan.filter), "Secondary index",
                       "does not project one or more filter attributes:");
@@ -371,7 +376,7 @@ int pl_prepare_walk(struct pl_operation *op)
         rc = check_filter(op);
     if (rc == 0 && op->plan.filter != NULL)
         rc = pl_prepare_check_key_paths(op, pl_condition_paths(op->plan.filter));
-    if (rc == 0 && op->name == PL_OP_QUERY && op->plan.filter != NULL)
+    if (rc == 0 && op->plan.filter != NULL)
         rc = check_filter_projected(op);
     if (rc == 0)
         rc = prepare_start(op);

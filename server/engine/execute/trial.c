@@ -4,7 +4,6 @@
 #include "engine/execute/computed_index.h"
 #include "engine/execute/lookup.h"
 #include "engine/execute/unique.h"
-#include "engine/script/diagnostics/rules.h"
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
@@ -174,6 +173,14 @@ static void keep_warning(const struct pl_index_work *work, const struct pl_index
     *(struct pl_reason *)work->warn_state = *text;
 }
 
+static bool has_failed_before(const struct visit *v, const struct pl_index *index)
+{
+    struct pl_index_work work = index_work(v->trial, v->trial->before, v->trial->old_module);
+    const struct pl_index *old = find_old_index(v->trial->before, index);
+
+    return old != NULL && pl_computed_function_fails(&work, old, v->old);
+}
+
 static int try_index(const struct visit *v, const struct pl_index *index, struct pl_index_trial *found)
 {
     struct pl_index_work work = index_work(v->trial, v->trial->after, v->trial->new_module);
@@ -186,8 +193,9 @@ static int try_index(const struct visit *v, const struct pl_index *index, struct
     rc = pl_index_entry_of(&work, index, &v->new, &entry, &why);
     if (rc != 0 && rc != PL_ENOTFOUND && !pl_index_cannot_take(rc))
         return rc;
-    if (rc == PL_ESCRIPT && pl_rules_has_raised(&why))
-        count(v, &v->trial->rule_errors, &why);
+    if (pl_index_cannot_take(rc) && pl_computed_function_fails(&work, index, v->new) &&
+        !has_failed_before(v, index))
+        count(v, &v->trial->new_errors, &why);
     if (pl_index_cannot_take(rc) &&
         index->vector == NULL) /* a vector index ignores updates of other attributes */
         count(v, &found->refuse_updates, &why);

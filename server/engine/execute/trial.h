@@ -35,9 +35,9 @@ struct pl_trial {
     const struct pl_table *before, *after;
     struct pl_migration_trial migration;
     uint32_t tried;
-    struct pl_trial_finding rule_errors; /* a `project` has raised the error of a rule */
-    struct pl_index_trial *indexes;      /* for each index of `after` */
-    struct pl_type_trial *types;         /* for each of its declared attributes */
+    struct pl_trial_finding new_errors; /* a `project` fails, and the one that it replaces did not */
+    struct pl_index_trial *indexes;     /* for each index of `after` */
+    struct pl_type_trial *types;        /* for each of its declared attributes */
 
     /* Private. */
     const struct pl_writer *writer;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/unique.h"
 
-#include "engine/execute/index.h"
+#include "engine/execute/computed_entries.h"
 #include "engine/execute/lock_table.h"
 #include "engine/records/change.h"
-#include "engine/records/place.h"
+#include "engine/records/claim.h"
 #include "model/record.h"
 
 #include <xxhash.h>
@@ -12,6 +12,8 @@
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 enum { KIND_AT = 2, ID_AT = 3, PLAIN_BYTES_MAX = 256 };
+
+constexpr uint64_t MARK = UINT64_C(1) << 63;
 
 /* What one write or transaction may spend on comparing items, while an index is filled. A small item costs 1. */
 enum { COMPARISON_COST_MAX = 4096, COST_OF_FUNCTION = 4, BYTES_PER_COST = 1024 };
@@ -52,7 +54,8 @@ int pl_unique_key(const struct pl_index *index, const struct pl_place *entry, st
     return 0;
 }
 
-int pl_unique_get(const struct pl_write_view *view, struct pl_bytes key, uint64_t *out)
+/* The count together with its mark. */
+static int get_record(const struct pl_write_view *view, struct pl_bytes key, uint64_t *out)
 {
     struct pl_bytes value;
     int rc = pl_write_view_get(view, key, &value);
@@ -65,25 +68,57 @@ int pl_unique_get(const struct pl_write_view *view, struct pl_bytes key, uint64_
     return 0;
 }
 
+static void replace_record(struct pl_bytes key, uint64_t old, uint64_t new, struct pl_buf *change)
+{
+    int shared = (new > (MARK | 1)) - (old > (MARK | 1));
+    char value[sizeof new];
+
+    pl_put_le64(value, new);
+    if (new == 0)
+        pl_change_delete(change, key);
+    else
+        pl_change_put(change, key, pl_bytes(value, sizeof value));
+    if (shared != 0)
+        pl_change_count(change, pl_get_be16(key.data), pl_claim_shared_id(pl_get_be32(key.data + ID_AT)),
+                        shared, 0);
+}
+
+int pl_unique_get(const struct pl_write_view *view, struct pl_bytes key, uint64_t *out)
+{
+    int rc = get_record(view, key, out);
+
+    if (rc == 0)
+        *out &= ~MARK;
+    return rc;
+}
+
 int pl_unique_count(const struct pl_write_view *view, const struct pl_index *index,
                     const struct pl_place *entry, bool is_added, struct pl_buf *change)
 {
-    uint64_t count = 0;
-    char value[sizeof count];
+    uint64_t old = 0;
     struct pl_key key;
     int rc = pl_unique_key(index, entry, &key);
 
     if (rc == 0)
-        rc = pl_unique_get(view, pl_key_view(&key), &count);
-    if (rc != 0)
-        return rc;
-    if (!is_added && count <= 1) {
-        pl_change_delete(change, pl_key_view(&key));
-        return 0;
-    }
-    pl_put_le64(value, is_added ? count + 1 : count - 1);
-    pl_change_put(change, pl_key_view(&key), pl_bytes(value, sizeof value));
-    return 0;
+        rc = get_record(view, pl_key_view(&key), &old);
+    if (rc == 0)
+        replace_record(pl_key_view(&key), old, is_added ? old + 1 : old - ((old & ~MARK) > 0), change);
+    return rc;
+}
+
+int pl_unique_mark(const struct pl_write_view *view, struct pl_bytes key, struct pl_buf *change)
+{
+    uint64_t old = 0;
+    int rc = get_record(view, key, &old);
+
+    if (rc == 0 && (old & MARK) == 0)
+        replace_record(key, old, old | MARK, change);
+    return rc;
+}
+
+bool pl_unique_is_marked(struct pl_bytes value)
+{
+    return value.len == sizeof MARK && (pl_get_le64(value.data) & MARK) != 0;
 }
 
 static bool take_count(struct pl_bytes *change, struct pl_effect *out)
@@ -163,6 +198,44 @@ static const struct pl_index *index_of(const struct pl_table *table, struct pl_b
     return index;
 }
 
+static bool mentions(const struct pl_operation *write, struct pl_bytes name)
+{
+    struct pl_path_list targets =
+        write->plan.update != NULL ? pl_update_targets(write->plan.update) : (struct pl_path_list){ 0 };
+    struct pl_value unused;
+
+    for (uint32_t i = 0; i < targets.count; i++)
+        if (pl_bytes_equal(targets.paths[i]->steps[0].name, name))
+            return true;
+    return pl_item_find(write->asked.item, name, &unused);
+}
+
+/* A computed key may have a name that the writer has never heard of. */
+int pl_unique_explain(const struct pl_index *index, const struct pl_operation *write, struct pl_reason *why)
+{
+    const struct pl_key_schema *keys = &index->keys;
+    struct pl_buf names = { 0 };
+    bool names_source = false;
+
+    for (uint32_t i = 0; i < (uint32_t)keys->partition_count + keys->sort_count; i++) {
+        struct pl_bytes name =
+            (i < keys->partition_count ? keys->partition[i] : keys->sort[i - keys->partition_count]).name;
+
+        pl_buf_append_format(&names, "%s%.*s", i == 0 ? "" : " and ", NAME(name));
+        names_source |= index->projection == PL_PROJECT_FUNCTION && write != NULL && !mentions(write, name);
+    }
+    if (names_source)
+        pl_buf_append_format(&names, ", which it computes from %s",
+                             index->input_count == 0 ? "the item" : "");
+    for (uint32_t i = 0; names_source && i < index->input_count; i++)
+        pl_buf_append_format(&names, "%s%.*s", i == 0 ? "" : " and ", NAME(index->inputs[i]));
+    pl_reason_set(why, PL_EREJECTED, PL_DUPLICATE_REFUSAL "%.*s already has an item with this %.*s",
+                  NAME(index->name),
+                  NAME(pl_buf_status(&names) == 0 ? pl_buf_view(&names) : pl_str("value")));
+    pl_buf_deinit(&names);
+    return PL_EREJECTED;
+}
+
 /* The reply does not name the other item, because a client that may only write must not learn of it. */
 static int refuse(const struct pl_unique_write *write, struct pl_bytes key, struct pl_reason *why)
 {
@@ -171,9 +244,7 @@ static int refuse(const struct pl_unique_write *write, struct pl_bytes key, stru
 
     if (find_entry(index, write->change, key, &entry))
         describe(write->table, index, entry, write->op);
-    return pl_reason_set(
-        why, PL_EREJECTED, PL_DUPLICATE_REFUSAL "%.*s already has an item with this %.*s and %.*s",
-        NAME(index->name), NAME(index->keys.partition[0].name), NAME(index->keys.sort[0].name));
+    return pl_unique_explain(index, write->op, why);
 }
 
 /* ---- while an index is filled ----------------------------------------------------------------------- */
@@ -251,13 +322,18 @@ static int search_items(struct search *s)
 static int search_other_holder(struct search *s)
 {
     struct pl_item old;
+    bool is_correction;
     int rc = pl_place_get(s->own, s->check->before, &old);
 
     if (rc == 0)
         rc = compare_item(s, old);
     if (rc == FOUND)
         return 0;
-    return rc == 0 || rc == PL_ENOTFOUND ? search_items(s) : rc;
+    is_correction = rc == 0 && s->index->fill_mode != PL_FILL_SKIPS &&
+                    pl_computed_function_fails(&s->work, s->index, old);
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = search_items(s);
+    return rc == TOO_MANY && is_correction ? 0 : rc; /* the fill cannot end without it */
 }
 
 /* A backfill that has stopped at duplicates needs writes to go on. A refill without a function has all its counts. */
@@ -313,7 +389,7 @@ int pl_unique_check(struct pl_unique_check *check, const struct pl_unique_write 
     int rc = 0;
 
     while (rc == 0 && take_count(&rest, &effect)) {
-        uint64_t old_count = 0, count = pl_get_le64(effect.value.data);
+        uint64_t old_count = 0, count = pl_get_le64(effect.value.data) & ~MARK;
 
         if (count == 1 && !may_lack_counts(write, effect.key))
             continue;

@@ -15,6 +15,10 @@ struct pl_table_script;
  *     key     the first PL_KEY_PREFIX_BYTES of the entries, with the kind UNIQUE ▸ pk ▸ the value; a long one ends with a digest
  *     value   entries u64 (little-endian); the record is deleted at 0
  *
+ * With PL_FEATURE_RELEASE_8, the highest bit *marks* a value that a backfill has found to be shared. The counter pl_claim_shared_id()
+ * has the marked values with several entries, as it has the shared values of a global index. A marked record is never deleted, because a
+ * transaction may take all entries from a value and then give it others.
+ *
  * Counting never refuses, so the order of writes does not matter: a transaction may swap two values, and a restore or a backfill may
  * pass through duplicates. A write or transaction is checked once all its effects are known. A backfill is checked at its end
  * (engine/maintenance/duplicates.h). Until then counts are missing, so a new value is also compared with the items of its partition key.
@@ -29,6 +33,16 @@ int pl_unique_get(const struct pl_write_view *view, struct pl_bytes key, uint64_
 /** Append the effect for an entry that is added, or else removed. PL_ECORRUPT, PL_EIO. */
 int pl_unique_count(const struct pl_write_view *view, const struct pl_index *index,
                     const struct pl_place *entry, bool is_added, struct pl_buf *change);
+
+/** Append the effects that mark a shared value, unless it is marked already. PL_ECORRUPT, PL_EIO. */
+[[nodiscard]] int pl_unique_mark(const struct pl_write_view *view, struct pl_bytes key,
+                                 struct pl_buf *change);
+
+/** For a record's `value`, which has been checked. */
+bool pl_unique_is_marked(struct pl_bytes value);
+
+/** Write the refusal of a duplicate, for a local or a global index. `write` may be NULL. Returns PL_EREJECTED. */
+int pl_unique_explain(const struct pl_index *index, const struct pl_operation *write, struct pl_reason *why);
 
 /** The check of one write, or of all writes of a transaction. */
 struct pl_unique_check {

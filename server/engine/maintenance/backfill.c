@@ -5,7 +5,6 @@
 #include "engine/catalog/schema.h"
 #include "engine/catalog/schema_migration.h"
 #include "engine/execute/admission.h"
-#include "engine/execute/computed_index.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
 #include "engine/execute/item_mistakes.h"
@@ -22,6 +21,7 @@ enum {
     STEP_BYTES = 1 << 20,
     STEP_MS = 5,
     LAST = PL_STEP_IS_BLOCKED + 1, /* the last partition has been walked */
+    STOPS, /* the function has failed for an item, and the backfill must not skip that */
     KEY_BYTES_TOLD = 300,
 };
 
@@ -137,7 +137,7 @@ static int grow_collection(struct pl_backfill *job, const struct pl_index_work *
 
 /* The item gets no new entry. The first such items are listed with the reason for the index's author. */
 static int leave_out(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
-                     struct pl_item item, bool keeps_entry, const struct pl_reason *why)
+                     struct pl_item item, const char *event, const struct pl_reason *why)
 {
     const struct pl_table *table = work->table;
     struct pl_buf key = { 0 };
@@ -146,13 +146,10 @@ static int leave_out(struct pl_backfill *job, const struct pl_index_work *work, 
     if (rc == 0 && pl_left_out_add(job->options.left_out, index->id, key.data, why->text)) {
         struct pl_bytes told = pl_bytes_shortened(pl_str(key.data), KEY_BYTES_TOLD);
 
-        pl_log(job->options.logger, PL_LOG_WARN,
-               keeps_entry ? "an item keeps its old index entry" : "an item has no entry in the new index",
-               "%.*s/%.*s, item %.*s: %s", (int)table->name.len, table->name.data, (int)index->name.len,
-               index->name.data, (int)told.len, told.data, why->text);
+        pl_log(job->options.logger, PL_LOG_WARN, event, "%.*s/%.*s, item %.*s: %s", (int)table->name.len,
+               table->name.data, (int)index->name.len, index->name.data, (int)told.len, told.data, why->text);
     }
     job->failed += rc == 0;
-    job->has_kept |= keeps_entry;
     pl_buf_deinit(&key);
     return rc;
 }
@@ -168,28 +165,53 @@ static void tell_left_out(const struct pl_backfill *job, const struct pl_table *
                table->name.data);
 }
 
+/* A backfill that begins again after a stop has another id too, but its entries so far are right. */
+static bool replaces_entries(const struct pl_index *index)
+{
+    return index->is_rebuilding && pl_index_fill_id(index) != index->id && index->vector == NULL;
+}
+
+static int make_entries(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
+                        struct pl_reason *why)
+{
+    why->text[0] = '\0';
+    *work->has_wrong_key = false;
+    return replaces_entries(index) ? pl_index_replace(work, index, &item, false, why)
+                                   : pl_index_fill(work, index, &item, why);
+}
+
 /*
- * A rebuild ends with the entries that a new index would have, so an item that is left out usually loses its old entry. That of a vector
- * index only adds entries.
+ * An error of the function must lose nothing, so the item keeps its entry in a rebuild. That cannot be in a refill, where the old entry
+ * may be of another kind. The rebuild of a vector index only adds entries.
  */
 static int fill_index(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
                       struct pl_item item)
 {
-    bool is_rebuild = pl_index_fill_id(index) != index->id && index->vector == NULL, is_left_out;
+    bool is_rebuild = replaces_entries(index), is_left_out, has_failed;
     struct pl_reason why;
-    int rc;
+    int rc = make_entries(work, index, item, &why);
 
-    why.text[0] = '\0';
-    rc = is_rebuild ? pl_index_replace(work, index, &item, false, &why)
-                    : pl_index_fill(work, index, &item, &why);
+    if (rc == PL_ESCRIPT && !*work->has_wrong_key)
+        rc = make_entries(work, index, item, &why); /* it may have missed its time limit by chance */
     is_left_out = pl_index_cannot_take(rc);
-    if (is_left_out && (!is_rebuild || pl_computed_index_keeps_entries_after(&why)))
-        return leave_out(job, work, index, item, is_rebuild, &why);
+    has_failed = is_left_out && index->projection == PL_PROJECT_FUNCTION && !*work->has_wrong_key;
+    if (has_failed && index->fill_mode == PL_FILL_STOPS) {
+        pl_left_out_begin(job->options.left_out,
+                          index->id); /* the list is short, and this item matters most */
+        rc = leave_out(job, work, index, item, "the fill of an index has stopped", &why);
+        return rc != 0 ? rc : STOPS;
+    }
+    if (has_failed && is_rebuild && !pl_index_is_refilling(index)) {
+        job->has_kept = true;
+        return leave_out(job, work, index, item, "an item keeps its old index entry", &why);
+    }
     if (is_left_out)
-        rc = pl_index_replace(work, index, &item, true, NULL);
-    if (rc == 0 && pl_index_is_local(index))
+        rc = is_rebuild ? pl_index_replace(work, index, &item, true, NULL) : 0;
+    if (rc == 0 && pl_index_is_local(index) && (is_rebuild || !is_left_out))
         rc = grow_collection(job, work, item);
-    return rc == 0 && is_left_out ? leave_out(job, work, index, item, false, &why) : rc;
+    return rc == 0 && is_left_out
+               ? leave_out(job, work, index, item, "an item has no entry in the new index", &why)
+               : rc;
 }
 
 static int count_collection(struct pl_backfill *job, const struct pl_index_work *work,
@@ -340,6 +362,8 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
         if (rc == 0)
             rc = fill_items(job, writer, work, index, newest);
         charge(work->table, work->capacity, writer);
+        if (rc == STOPS && pl_stopped_fills_add(job->options.stopped, job->fill_id, key) != 0)
+            rc = PL_ENOMEM;
         if (rc == PL_ENOTFOUND)
             rc = 0;
         if (rc == 0)
@@ -361,7 +385,9 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
     struct pl_buf change = { 0 }, scratch = { 0 };
     struct pl_index_capacity indexes[PL_CAPACITY_INDEXES_MAX];
     struct pl_capacity capacity = { .indexes = indexes };
+    bool has_wrong_key;
     struct pl_index_work work = { .view = writer->view,
+                                  .has_wrong_key = &has_wrong_key,
                                   .partition_count = writer->partition_count,
                                   .table = table,
                                   .arena = &arena,
@@ -433,10 +459,12 @@ static int fill(struct pl_backfill *job, struct pl_writer *writer)
         return PL_STEP_FINISHES; /* it was dropped meanwhile, or needs another rebuild */
     if (index != NULL && !can_fill(table, index, writer->script))
         return PL_ESCRIPT;
-    if (index != NULL && job->walk.done == 0) {
+    if (index != NULL && job->walk.done == 0 && !job->must_stop) {
         job->index_id = index->id;
         pl_left_out_begin(job->options.left_out, index->id);
     }
+    if (job->must_stop)
+        return STOPS;
     return job->options.keeps_bookmark ? backfill_from_bookmark(job, table, writer)
                                        : backfill(job, table, writer);
 }
@@ -467,6 +495,16 @@ static int search_duplicates(struct pl_backfill *job, struct pl_writer *writer)
     return pl_duplicate_search_step(&job->duplicates, writer, table, index, job->options.left_out);
 }
 
+/* Once the catalog has the stop, it no longer asks for this job, which then ends as if its index had been dropped. */
+static int stop(struct pl_backfill *job, struct pl_writer *writer)
+{
+    int rc;
+
+    job->must_stop = true;
+    rc = writer->stop_fill(writer, job->fill_id);
+    return rc == 0 && writer->copies_catalog ? PL_STEP_IS_BLOCKED : rc;
+}
+
 int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
 {
     int rc = fill(job, writer);
@@ -477,6 +515,8 @@ int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
         job->failed = job->failed_before;
         pl_left_out_shorten(job->options.left_out, job->index_id, job->failed);
     }
+    if (rc == STOPS)
+        return stop(job, writer);
     if (rc == PL_STEP_FINISHES)
         rc = search_duplicates(job, writer);
     return rc == PL_STEP_FINISHES && !writer->shares_catalog ? activate(job, writer) : rc;

@@ -6,6 +6,7 @@
 #include "engine/execute/writer.h"
 #include "engine/maintenance/duplicates.h"
 #include "engine/maintenance/finished.h"
+#include "engine/maintenance/stopped_fills.h"
 #include "engine/maintenance/walk.h"
 #include "engine/records/collection.h"
 #include "engine/records/left_out.h"
@@ -25,7 +26,8 @@
  * index themselves.
  */
 struct pl_backfill_options {
-    struct pl_left_out *left_out; /* receives the items that the index cannot take */
+    struct pl_left_out *left_out;     /* receives the items that the index cannot take */
+    struct pl_stopped_fills *stopped; /* receives the item at which a backfill stops */
     const struct pl_logger *logger;
     bool keeps_bookmark;
 };
@@ -36,11 +38,12 @@ struct pl_backfill {
     bool has_kept;    /* some of the failed items have kept their old entries */
     bool has_warned;  /* of an entry that the index does not get */
     bool is_restore;
-    uint32_t index_id;                     /* 0: no index is filled, or no step has run */
-    struct pl_walk walk;                   /* over the table's items */
-    struct pl_collection_count counting;   /* the collection that must be counted before the walk continues */
-    uint64_t failed;                       /* items that the index could not take */
-    uint64_t failed_before;                /* those of them in earlier partitions */
+    bool must_stop;                      /* `stopped` has the item, and the catalog may not know of it yet */
+    uint32_t index_id;                   /* 0: no index is filled, or no step has run */
+    struct pl_walk walk;                 /* over the table's items */
+    struct pl_collection_count counting; /* the collection that must be counted before the walk continues */
+    uint64_t failed;                     /* items that the index could not take */
+    uint64_t failed_before;              /* those of them in earlier partitions */
     struct pl_duplicate_search duplicates; /* of a unique index, after `walk` */
 };
 

@@ -121,11 +121,11 @@ static void next_partition(struct pl_walk *walk)
 static void clear_count(const struct pl_walk *walk, const struct pl_writer *writer, struct pl_buf *change)
 {
     uint16_t partition = (uint16_t)walk->partition;
-    bool is_claim = walk->space.kind == PL_KIND_CLAIM;
-    uint32_t id = is_claim ? pl_claim_shared_id(walk->space.id) : walk->space.id;
+    bool is_of_values = walk->space.kind == PL_KIND_CLAIM || walk->space.kind == PL_KIND_UNIQUE;
+    uint32_t id = is_of_values ? pl_claim_shared_id(walk->space.id) : walk->space.id;
     struct pl_count count = pl_counters_sum(writer->counters, id, partition, partition);
 
-    if (is_claim ? count.items != 0 : is_counted(walk->space.kind))
+    if (is_of_values ? count.items != 0 : is_counted(walk->space.kind))
         pl_change_count(change, partition, id, -count.items, -count.size_bytes);
 }
 

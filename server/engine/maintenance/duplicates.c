@@ -2,6 +2,7 @@
 #include "engine/maintenance/duplicates.h"
 
 #include "base/timed_wait.h"
+#include "engine/catalog/catalog.h"
 #include "engine/execute/lock_table.h"
 #include "engine/execute/unique.h"
 #include "model/record.h"
@@ -50,11 +51,12 @@ static void add_to_list(const struct step *s, const char *key, const char *value
 {
     struct pl_reason text;
 
-    if (s->search->found == 0)
+    if (s->search->found == 0 && !s->search->marks)
         pl_left_out_begin(s->list, s->index->id); /* the list is short, and duplicates matter most */
     pl_reason_set(&text, 0, "%llu items have %.*s", (unsigned long long)count,
                   NAME(pl_bytes_shortened(pl_str(value), KEY_BYTES_SHOWN)));
-    (void)pl_left_out_add(s->list, s->index->id, key, text.text);
+    if (!s->search->marks)
+        (void)pl_left_out_add(s->list, s->index->id, key, text.text);
     if (s->search->found++ < LOGGED_MAX)
         pl_log(s->writer->evaluator->logger, PL_LOG_WARN, "a unique index has duplicates",
                "%.*s/%.*s, item %.*s: %s", NAME(s->table->name), NAME(s->index->name),
@@ -77,6 +79,20 @@ static int list_entry(const struct step *s, struct pl_item entry, uint64_t count
     return rc;
 }
 
+static int mark(const struct step *s, struct pl_bytes count_key)
+{
+    struct pl_buf change = { 0 };
+    int rc = pl_unique_mark(s->writer->view, count_key, &change);
+
+    if (rc == 0)
+        rc = pl_buf_status(&change);
+    if (rc == 0 && change.len > 0)
+        rc = s->writer->append(s->writer, (uint16_t)s->search->walk.partition, pl_buf_view(&change),
+                               PL_JOURNAL_GROW);
+    pl_buf_deinit(&change);
+    return rc;
+}
+
 static int search_record(const struct step *s, struct pl_bytes key, struct pl_bytes record)
 {
     struct pl_record_cursor cursor;
@@ -92,6 +108,8 @@ static int search_record(const struct step *s, struct pl_bytes key, struct pl_by
             rc = pl_unique_get(s->writer->view, pl_key_view(&count_key), &count);
         if (count > 1)
             rc = list_entry(s, entry.item, count);
+        if (rc == 0 && count > 1 && s->search->marks)
+            rc = mark(s, pl_key_view(&count_key));
     }
     return rc != 0 ? rc : pl_walk_advance(&s->search->walk, key);
 }
@@ -138,8 +156,10 @@ int pl_duplicate_search_step(struct pl_duplicate_search *search, struct pl_write
         return await_locks(search, writer->locks);
     if (index->has_claims)
         return await_queues(search, writer);
+    if (search->found == 0)
+        search->marks = (writer->catalog->features & PL_FEATURE_RELEASE_8) != 0;
     if (pl_walk_is_over(&search->walk))
-        return search->found == 0 ? PL_STEP_FINISHES : report(&s);
+        return search->found == 0 || search->marks ? PL_STEP_FINISHES : report(&s);
     rc = pl_writer_owns(writer, search->walk.partition) ? search_partition(&s) : PL_ENOTFOUND;
     if (rc != PL_ENOTFOUND)
         return rc;

@@ -19,11 +19,12 @@ enum {
     TOKENS_PERIOD_MS = 1000,
     TRIM_PERIOD_MS = 250,
     HISTORY_PERIOD_MS = 1000,
+    STOPPED_PERIOD_MS = 1000,
     BUSY_MS = 20,  /* clients count as active for this long after their last write */
     BUSY_REST = 9, /* while they are, a step is followed by a pause of this many times its duration */
 };
 
-enum timed_kind { EXPIRY, TOKENS, TRIM, PURGE, HISTORY, TIMED_KINDS };
+enum timed_kind { EXPIRY, TOKENS, TRIM, PURGE, HISTORY, STOPPED, TIMED_KINDS };
 
 struct timed_work {
     const char *what; /* as in "cannot <what>" */
@@ -41,6 +42,7 @@ struct pl_maintenance {
     struct pl_walk cleanup;
     bool is_pending; /* the catalog may ask for background work */
     struct pl_finished finished;
+    struct pl_stopped_fills stopped;
     bool has_finished;         /* all that the catalog asks for */
     uint64_t background_batch; /* the next step waits until this batch is applied */
     int background_failure;    /* of the last step */
@@ -77,12 +79,14 @@ struct pl_maintenance *pl_maintenance_new(const struct pl_maintenance_options *o
                    [TOKENS] = { "forget the tokens of transactions", TOKENS_PERIOD_MS },
                    [TRIM] = { "trim streams", TRIM_PERIOD_MS },
                    [PURGE] = { "purge tombstones", options->purge_period_ms },
-                   [HISTORY] = { "trim histories", HISTORY_PERIOD_MS } },
+                   [HISTORY] = { "trim histories", HISTORY_PERIOD_MS },
+                   [STOPPED] = { "continue stopped fills", STOPPED_PERIOD_MS } },
         .history.is_due = true,
         .purge.period_ms = options->purge_period_ms,
         .reaper.cursors.partition_count = options->partition_count,
         .trim.retention_ms = options->stream_retention_ms,
     };
+    m->options.backfill.stopped = &m->stopped;
     return m;
 }
 
@@ -99,6 +103,7 @@ void pl_maintenance_free(struct pl_maintenance *m)
         return;
     end_background_work(m);
     pl_finished_deinit(&m->finished);
+    pl_stopped_fills_deinit(&m->stopped);
     pl_expiry_cursors_deinit(&m->reaper.cursors);
     free(m);
 }
@@ -232,6 +237,8 @@ static int run_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl_w
         watch_history_clock(m, writer);
         return pl_history_trim_step(&m->history, writer);
     }
+    if (kind == STOPPED)
+        return pl_stopped_fills_step(&m->stopped, writer);
     if (kind == PURGE)
         return pl_purge_step(&m->purge, writer);
     return kind == TOKENS ? pl_token_sweeper_step(&m->tokens, writer) : pl_trim_step(&m->trim, writer);
@@ -421,6 +428,7 @@ void pl_maintenance_reset(struct pl_maintenance *m)
     end_background_work(m);
     pl_expiry_cursors_reset(&m->reaper.cursors);
     pl_finished_deinit(&m->finished);
+    pl_stopped_fills_deinit(&m->stopped);
     m->has_finished = false;
     m->tokens = (struct pl_token_sweeper){ 0 };
     m->purge = (struct pl_purge){ .period_ms = m->purge.period_ms };
@@ -431,6 +439,11 @@ void pl_maintenance_reset(struct pl_maintenance *m)
 struct pl_collection_count *pl_maintenance_counting(struct pl_maintenance *m)
 {
     return m->backfill.counting.active ? &m->backfill.counting : NULL;
+}
+
+void pl_maintenance_note_stop(struct pl_maintenance *m, uint32_t fill_id, uint64_t now_ns)
+{
+    pl_stopped_fills_note_report(&m->stopped, fill_id, now_ns);
 }
 
 void pl_maintenance_note_expiry(struct pl_maintenance *m, struct pl_bytes key)

@@ -10,7 +10,8 @@
  *     background work   backfill.h, cleanup.h           asked for by the catalog; one job at a time
  *     migrations        migration.h                     in rounds, while the catalog has an unfinished one
  *     timed work        expiry.h, tokens.h, trim.h,     periodic
- *                       purge.h, history_trim.h
+ *                       purge.h, history_trim.h,
+ *                       stopped_fills.h
  *
  * Steps make ordinary changes, so followers and recovery need no clock. A step runs only when the previous one of its
  * kind is applied, because it reads from a snapshot. So the journal sets the pace. Call all functions on the shard's
@@ -93,6 +94,9 @@ void pl_maintenance_reset(struct pl_maintenance *m);
 
 /** The collection that a backfill is counting, which must hear of each appended effect. Usually NULL. */
 struct pl_collection_count *pl_maintenance_counting(struct pl_maintenance *m);
+
+/** See pl_stopped_fills_note_report(). */
+void pl_maintenance_note_stop(struct pl_maintenance *m, uint32_t fill_id, uint64_t now_ns);
 
 /** An expiry entry (engine/execute/expiry.h) with this key was applied. */
 void pl_maintenance_note_expiry(struct pl_maintenance *m, struct pl_bytes key);

@@ -39,7 +39,7 @@ static inline uint32_t pl_claim_shared_id(uint32_t index_id)
 static inline int64_t pl_claim_count_shared(struct pl_counters *counters, const struct pl_index *index,
                                             uint16_t first, uint16_t last)
 {
-    return index->has_claims && index->state == PL_INDEX_ACTIVE
+    return (index->has_claims || index->is_unique) && index->state == PL_INDEX_ACTIVE
                ? pl_counters_sum(counters, pl_claim_shared_id(index->id), first, last).items
                : 0;
 }

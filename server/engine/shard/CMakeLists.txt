@@ -36,6 +36,7 @@ add_library(pl_engine_shard STATIC
   features.c
   fill_waits.c
   heads.c
+  former_modules.c
   health.c
   leadership.c
   load.c

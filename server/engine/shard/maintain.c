@@ -47,15 +47,22 @@ static int stop_fill(struct pl_writer *writer, uint32_t fill_id)
 {
     struct pl_shard *shard = writer->state;
     struct pl_buf bytes = { 0 };
+    const struct pl_table *table;
+    const struct pl_index *index = pl_schema_find_fill(writer->catalog, fill_id, &table);
     struct pl_catalog next;
     int rc;
 
     if (!shard->is_meta) {
-        pl_group_rpc_write_head(&bytes, PL_GROUP_RPC_DUPLICATES, (uint16_t)shard->options.number);
+        pl_group_rpc_write_head(&bytes, PL_GROUP_RPC_STOP_FILL, (uint16_t)shard->options.number);
         pl_fields_put(&bytes, fill_id, 4);
         pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &bytes);
         return 0;
     }
+    if (index == NULL)
+        return 0;
+    pl_maintenance_note_stop(shard->maintenance, fill_id, pl_shard_now_ns(shard));
+    if (pl_index_is_stopped(index))
+        return 0;
     rc = pl_catalog_copy(writer->catalog, &next);
     return rc != 0 ? rc : change_catalog(writer, pl_schema_stop_fill(&next, fill_id, &bytes), &next, &bytes);
 }
@@ -70,7 +77,7 @@ static void await_queues(struct pl_writer *writer)
     pl_shard_end_backfill_step(shard);
 }
 
-void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes body)
+void pl_shard_take_stop_report(struct pl_shard *shard, struct pl_bytes body)
 {
     struct pl_writer writer = pl_shard_writer(shard);
 
@@ -135,8 +142,19 @@ static bool lacks_space(const struct pl_shard *shard)
     return false;
 }
 
-static struct pl_maintenance_conditions conditions_of(const struct pl_shard *shard,
-                                                      bool has_queued_operations)
+bool pl_has_client_operation(const struct pl_operation_queue *operations)
+{
+    for (const struct pl_operation *op = operations->first; op != NULL; op = op->next) {
+        const struct pl_operation *write = op->child_count > 0 ? op->children : op;
+
+        if (op->name != PL_OP_UPDATE_PROGRESS && pl_actor_stored(op->asked.actor) != PL_ACTOR_TRIGGER &&
+            pl_actor_stored(write->asked.actor) != PL_ACTOR_TRIGGER)
+            return true;
+    }
+    return false;
+}
+
+static struct pl_maintenance_conditions conditions_of(const struct pl_shard *shard, bool has_queued_clients)
 {
     const struct pl_batch *gathering = pl_shard_gathering(shard), *in_flight = pl_shard_in_flight(shard);
 
@@ -147,13 +165,13 @@ static struct pl_maintenance_conditions conditions_of(const struct pl_shard *sha
         .has_memory = pl_shard_memory_has_room(shard),
         .allows_timed_work = pl_shard_memory_has_slack(shard) && !pl_shard_doubts_clock(shard) &&
                              !shard->options.settings.is_held,
-        .has_clients = has_queued_operations || gathering->operation_count > 0 ||
-                       (in_flight != NULL && in_flight->operation_count > 0),
+        .has_clients = has_queued_clients || pl_has_client_operation(&gathering->operations) ||
+                       (in_flight != NULL && pl_has_client_operation(&in_flight->operations)),
         .joins_client_batch = gathering->operation_count > 0,
     };
 }
 
-bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
+bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_clients)
 {
     struct pl_maintenance_conditions conditions;
     struct pl_writer writer;
@@ -162,7 +180,7 @@ bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
     if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 || shard->holds_writes)
         return false;
     writer = pl_shard_writer(shard);
-    conditions = conditions_of(shard, has_queued_operations);
+    conditions = conditions_of(shard, has_queued_clients);
     may_fill = shard->crosses_groups && pl_maintenance_is_pending(shard->maintenance);
     conditions.has_undelivered = may_fill && !pl_shard_begin_backfill_step(shard);
     more = pl_maintenance_step(shard->maintenance, &writer, &conditions);

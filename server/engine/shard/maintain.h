@@ -5,7 +5,10 @@
 #include "engine/shard/shard.h"
 
 /** Lend the leader's writer to its maintenance (engine/maintenance/scheduler.h) for one step. True: another can follow at once. */
-bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations);
+bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_clients);
+
+/** Maintenance makes way only for those operations. The writes of triggers and jobs are background work themselves. */
+bool pl_has_client_operation(const struct pl_operation_queue *operations);
 
 /** Bring pl_state_has_spare_room() up to date. Followers need it too, because any replica can answer DESCRIBE. */
 void pl_shard_estimate_flush(const struct pl_shard *shard);
@@ -22,8 +25,8 @@ int pl_shard_forget_tokens(struct pl_shard *shard);
 /** Without threads, between two turns: how long until merging the store's runs needs a tick. UINT64_MAX: not before another write. */
 uint64_t pl_shard_compaction_wait_ms(const struct pl_shard *shard);
 
-/** The meta group's leader has received PL_GROUP_RPC_DUPLICATES, whose body is a fill id u32. The sender repeats it until it has had its effect. */
-void pl_shard_take_duplicates_report(struct pl_shard *shard, struct pl_bytes body);
+/** The meta group's leader has received PL_GROUP_RPC_STOP_FILL, whose body is a fill id u32. The sender repeats it until it has had its effect. */
+void pl_shard_take_stop_report(struct pl_shard *shard, struct pl_bytes body);
 
 /** See pl_maintenance_expire_until(). */
 bool pl_shard_expire_until(struct pl_shard *shard, int64_t wall_ms);

@@ -15,6 +15,7 @@
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/code_hash.h"
 #include "engine/shard/features.h"
+#include "engine/shard/former_modules.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
@@ -98,6 +99,17 @@ static int locate(const struct pl_table_script *module, const char *field, int r
                          (unsigned)pl_table_script_line(module, field), problem->text);
 }
 
+/* A table that is being restored does not have the hash of its module yet. */
+static bool is_new_code(const struct pl_shard *shard, const struct pl_table_script *module,
+                        const struct pl_table *current)
+{
+    const struct pl_table_script *loaded =
+        pl_shard_script(shard) == NULL ? NULL : pl_script_table(pl_shard_script(shard), current->name);
+
+    return pl_code_hash_has_changed(shard, module, current) &&
+           (loaded == NULL || pl_table_script_full_hash(loaded) != pl_table_script_full_hash(module));
+}
+
 static int check_change(struct pl_shard *shard, const struct pl_table_script *module, struct pl_reason *why)
 {
     const struct pl_table *definition = pl_table_script_definition(module);
@@ -120,6 +132,8 @@ static int check_change(struct pl_shard *shard, const struct pl_table_script *mo
     if (rc != 0)
         return locate(module, changed_key(&current->keys, &definition->keys), rc, &problem, why);
     rc = pl_schema_check_migrations(current, definition, &problem);
+    if (rc == 0 && is_new_code(shard, module, current))
+        rc = pl_schema_check_rollback(current, definition, &problem);
     return rc == 0 ? 0 : locate(module, "migrations", rc, &problem, why);
 }
 
@@ -274,10 +288,6 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, name);
     const struct pl_table *table =
         module == NULL || current == NULL ? NULL : pl_table_script_definition(module);
-    const struct pl_table_script *replaced =
-        pl_shard_script(shard) == NULL ? NULL : pl_script_table(pl_shard_script(shard), name);
-    const struct pl_table *previous = replaced == NULL ? NULL : pl_table_script_definition(replaced);
-    const struct pl_migration *lost;
     struct pl_reason doubt, text;
 
     if (table == NULL || table->is_attached)
@@ -294,12 +304,6 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
         locate(module, "migrations", 0, &doubt, &text);
         pl_log(logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);
     }
-    lost = pl_schema_find_rolled_back(current, previous, table);
-    if (lost != NULL && pl_code_hash_has_changed(shard, module, current))
-        pl_log(logger, PL_LOG_WARN, "a module lacks its table's newest migration",
-               "table %.*s, migration %.*s: if this is a rollback, the code gets items of the new shape, and "
-               "what it writes will not be migrated",
-               (int)name.len, name.data, (int)lost->name.len, lost->name.data);
 }
 
 static void log_waiting(const struct pl_logger *logger, const struct pl_table *definition,
@@ -354,6 +358,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     if (rc == 0 && shard->options.has_regions)
         rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
                                      &change);
+    if (rc == 0 && shard->member && next.modules_hash != 0)
+        rc = pl_shard_retire_modules(shard, &change);
     if (rc == 0 && shard->member)
         rc = pl_catalog_set_modules(&next, packed, &change);
     if (rc == 0)

@@ -236,7 +236,8 @@ bool pl_shard_turn(struct pl_shard *shard)
     take_up_queued(shard);
     if (queue->joins_puts)
         pl_load_commit(queue->load);
-    more = pl_shard_maintain(shard, pl_shard_queue_length(shard) > 0) || more;
+    more = pl_shard_maintain(shard, shard->direct.count > 0 || pl_has_client_operation(&queue->operations)) ||
+           more;
     pl_shard_seal(shard);
     pl_snapshot_release_values(shard->evaluator.view.snapshot);
     if (pl_shard_is_idle(shard))

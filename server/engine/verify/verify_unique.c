@@ -2,6 +2,7 @@
 #include "engine/verify/verify.h"
 
 #include "engine/execute/unique.h"
+#include "engine/records/claim.h"
 #include "model/record.h"
 
 /* The check of one partition. Entries with the same value follow each other. */
@@ -14,6 +15,7 @@ struct check {
     struct pl_key value; /* the key of the count for the last entry */
     uint64_t entries;    /* with that value */
     uint64_t values, counts;
+    int64_t shared, marked; /* the values with several entries, and those of them that are marked */
 };
 
 static void fault(const struct check *c, const char *text)
@@ -27,9 +29,8 @@ static int end_value(struct check *c)
     uint64_t count = 0;
     int rc = c->entries == 0 ? 0 : pl_unique_get(c->view, pl_key_view(&c->value), &count);
 
-    if (c->entries > 1 && c->index->state == PL_INDEX_ACTIVE && !c->index->is_rebuilding)
-        fault(c, "several items have the same value in a unique index");
-    else if (rc == 0 && count != c->entries)
+    c->shared += c->entries > 1;
+    if (rc == 0 && count != c->entries)
         fault(c, "a unique value is not counted correctly");
     c->values += count > 0;
     c->entries = 0;
@@ -53,6 +54,15 @@ static int visit_entries(struct check *c, struct pl_bytes key, struct pl_bytes r
     return rc;
 }
 
+static void visit_count(struct check *c, struct pl_bytes record)
+{
+    bool is_marked = pl_unique_is_marked(record);
+    uint64_t count = is_marked ? pl_get_le64(record.data) & INT64_MAX : 1;
+
+    c->counts += count > 0;
+    c->marked += count > 1;
+}
+
 static int walk(struct check *c, enum pl_key_kind kind)
 {
     struct pl_keyspace space = { kind, c->index->id, c->verify->partition_count };
@@ -64,7 +74,7 @@ static int walk(struct check *c, enum pl_key_kind kind)
     rc = pl_snapshot_seek_in(c->verify->snapshot, pl_key_view(&start), PL_KEY_SPACE_BYTES, &key, &record);
     while (rc == 0 && pl_key_in_partition(key, &space, c->partition)) {
         if (kind == PL_KIND_UNIQUE)
-            c->counts++;
+            visit_count(c, record);
         else
             rc = visit_entries(c, key, record);
         pl_snapshot_release_step(c->verify->snapshot);
@@ -82,6 +92,12 @@ static int check_partition(struct check *c)
         rc = walk(c, PL_KIND_UNIQUE);
     if (rc == 0 && c->counts != c->values)
         fault(c, "a unique value is counted, but no item has it");
+    if (rc == 0 && c->shared > c->marked && c->index->state == PL_INDEX_ACTIVE && !c->index->is_rebuilding)
+        fault(c, "several items have the same value in a unique index");
+    if (rc == 0 && c->marked != pl_counters_sum(c->verify->counters, pl_claim_shared_id(c->index->id),
+                                                c->partition, c->partition)
+                                    .items)
+        fault(c, "its shared values are not counted correctly");
     if (rc == PL_ECORRUPT)
         fault(c, "its unique values cannot be read");
     return rc == PL_ECORRUPT ? 0 : rc;

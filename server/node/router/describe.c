@@ -20,25 +20,29 @@ static void add_progress(cJSON *to, const struct pl_description *d, uint32_t id)
 static void add_index(cJSON *to, const struct pl_description *d, uint32_t i)
 {
     const struct pl_index *index = &d->table->indexes[i];
-    int64_t shared = index->has_claims ? d->sizes[pl_describe_first_shared(d->table) + i].items : 0;
+    int64_t shared =
+        index->has_claims || index->is_unique ? d->sizes[pl_describe_first_shared(d->table) + i].items : 0;
     cJSON *at = pl_json_add_named_object(to, index->name);
 
     pl_json_add_number(at, "id", index->id);
     add_counts(at, d->sizes[1 + i]);
-    if (pl_index_fill_id(index) == 0 && shared > 0) {
+    if (pl_index_unfinished_fill_id(index) == 0 && shared > 0) {
         pl_json_add_text(at, "state", "duplicates");
         pl_json_add_if_true(at, "readable", true);
         pl_json_add_number(at, "duplicate_values", shared);
         return;
     }
-    if (pl_index_fill_id(index) == 0 && !index->has_duplicates) {
+    if (pl_index_unfinished_fill_id(index) == 0) {
         pl_json_add_text(at, "state", "active");
         return;
     }
-    /* A rebuild has this state too, because programs wait for its end before they rely on the new entries. */
-    pl_json_add_text(at, "state", index->has_duplicates ? "duplicates" : "backfilling");
+    /* A rebuild has the state "backfilling" too, because programs wait for its end before they rely on the new entries. */
+    pl_json_add_text(at, "state",
+                     index->has_duplicates        ? "duplicates"
+                     : pl_index_is_stopped(index) ? "stopped"
+                                                  : "backfilling");
     pl_json_add_if_true(at, "readable", index->state == PL_INDEX_ACTIVE);
-    if (!index->has_duplicates)
+    if (!pl_index_is_stopped(index))
         add_progress(at, d, pl_index_fill_id(index));
 }
 

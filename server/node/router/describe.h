@@ -23,10 +23,11 @@ static inline uint32_t pl_describe_first_shared(const struct pl_table *table)
     return 1 + table->index_count + (pl_table_migration_id(table) != 0);
 }
 
-/** In a table with claims, the number of shared values of each index follows. */
+/** In a table with a unique index, the number of shared values of each index follows. */
 static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
 {
-    return pl_describe_first_shared(table) + (pl_table_has_claims(table) ? table->index_count : 0);
+    return pl_describe_first_shared(table) +
+           (pl_table_has_claims(table) || pl_table_has_unique_index(table) ? table->index_count : 0);
 }
 
 /**
@@ -38,8 +39,8 @@ static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
  *       "migration_state": { "cents": { "state": "running" | "stopped" | "finished", "items_done": 7 } },
  *       "ttl_state": { "state": "on" | "filling" } }
  *
- * An index that is rebuilt in place is "backfilling" with "readable": true. A unique one that was stopped has the state "duplicates".
- * So has a unique global one with shared values, which adds "readable": true and their number as "duplicate_values".
+ * An index that is rebuilt in place is "backfilling" with "readable": true. One whose function has stopped its fill is "stopped".
+ * A unique one with shared values has the state "duplicates", and adds "readable": true and their number as "duplicate_values".
  * Incomplete sizes add "counts_incomplete": true. For model/recovery.h there are, where they apply:
  *
  *       "recovery": { "earliest_ms": ..., "latest_ms": ... },

@@ -32,7 +32,7 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
     if (pl_table_migration_id(table) != 0)
         sizes[1 + table->index_count] = size_of(router, pl_table_migration_id(table), span);
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].has_claims)
+        if (table->indexes[i].has_claims || table->indexes[i].is_unique)
             sizes[pl_describe_first_shared(table) + i] =
                 size_of(router, pl_claim_shared_id(table->indexes[i].id), span);
     op->reply.keyspace_sizes = sizes;

@@ -2,6 +2,7 @@
 #include "node/router/still_there.h"
 
 #include "engine/execute/prepare.h"
+#include "model/matched_words.h"
 
 /* The shard checks a write's table itself. */
 static int check_read(const struct pl_tables *tables, struct pl_operation *op,
@@ -21,6 +22,10 @@ static int check_read(const struct pl_tables *tables, struct pl_operation *op,
     index = pl_table_any_index(table, read->plan.index->name);
     if (index != NULL && index->id == read->plan.index->id)
         return 0;
+    if (index != NULL) /* it was changed. A lookup in a ring knows these words, and waits for the fill */
+        return pl_operation_refuse(op, PL_EOVERLOAD, "the %sindex %.*s" PL_WORDS_BEING_FILLED "the read",
+                                   index->has_claims ? "unique " : "", (int)index->name.len,
+                                   index->name.data);
     return pl_operation_refuse(op, PL_EINVALID, PL_NO_SUCH_INDEX "%.*s", (int)read->plan.index->name.len,
                                read->plan.index->name.data);
 }

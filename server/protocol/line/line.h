@@ -48,6 +48,7 @@ struct pl_line {
     bool lists_nodes;       /* of NODE */
     bool removes;           /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
     bool only_checks;       /* of RELOAD: CHECK */
+    bool is_forced;         /* of RELOAD: FORCE */
     struct pl_line_ring {
         /* WHERE fills in the operation as a GET does. */
         enum {

@@ -10,7 +10,7 @@
 
 /*
  * Any clause ends an expression, even one that the verb does not take: then that clause is named in the error.
- * RAW and the clauses of a text search are exceptions, because programs that are older than they are may have attributes of those names.
+ * RAW, DYNAMODB and the clauses of a text search are exceptions, because older programs may have attributes of those names.
  */
 static const char *const stops[] = {
 #define PL_CLAUSE_STOP(name, word, takes, grammar) PL_CLAUSE_##name >= PL_CLAUSE_RAW ? "" : (word),
@@ -20,7 +20,8 @@ static const char *const stops[] = {
 };
 
 static const char *const text_stops[] = {
-#define PL_CLAUSE_STOP(name, word, takes, grammar) PL_CLAUSE_##name == PL_CLAUSE_RAW ? "" : (word),
+#define PL_CLAUSE_STOP(name, word, takes, grammar)                                                           \
+    PL_CLAUSE_##name == PL_CLAUSE_RAW || PL_CLAUSE_##name == PL_CLAUSE_DYNAMODB ? "" : (word),
     PL_CLAUSE_MAP(PL_CLAUSE_STOP)
 #undef PL_CLAUSE_STOP
         NULL

@@ -619,8 +619,10 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return take_job(p);
     case PL_ARGUMENT_RELOAD:
         p->line->only_checks = pl_line_take_keyword(p, "CHECK");
-        return p->line->only_checks || p->at == p->end ? 0
-                                                       : pl_line_expected(p, "CHECK or the end of the line");
+        p->line->is_forced = !p->line->only_checks && pl_line_take_keyword(p, "FORCE");
+        return p->line->only_checks || p->at == p->end
+                   ? 0
+                   : pl_line_expected(p, "CHECK, FORCE or the end of the line");
     case PL_ARGUMENT_ORDER:
         return take_order(p);
     case PL_ARGUMENT_RING:
@@ -703,7 +705,7 @@ static int finish(struct pl_line_parser *p)
     else if (op->asked.projection_text.len > 0)
         op->asked.walk.select = PL_SELECT_SPECIFIC;
     op->asked.params.arena = &op->arena;
-    op->asked.params.literals = true;
+    op->asked.params.literals = !has(p, PL_CLAUSE_DYNAMODB); /* the engine knows DynamoDB's API by that */
     tell_children(op);
     return 0;
 }

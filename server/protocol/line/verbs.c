@@ -18,10 +18,10 @@ const struct pl_clause pl_clauses[PL_CLAUSE_TOTAL] = {
 const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_PUT] = {
         .word = "PUT", .kind = PL_VERB_OPERATION, .operation = PL_OP_PUT,
-        .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_ITEM }, .clauses = GUARDED | BIT(COUNT) | BIT(RAW),
+        .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_ITEM }, .clauses = GUARDED | BIT(COUNT) | BIT(RAW) | BIT(DYNAMODB),
         .flags = PL_VERB_PASSES_CACHE,
         .grammar = "PUT table {item} [IF condition | IF @name [args]] [ELSE ALL_OLD|DUPLICATE|REFUSAL] [RETURN ALL_OLD | COUNT] "
-                   "[NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES] [RAW]",
+                   "[NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES] [RAW] [DYNAMODB]",
         .summary = "store an item, replacing any item with the same key",
         .example = "PUT Messages {\"ChatID\":\"chat#123\",\"MsgID\":\"001\",\"Text\":\"Hello!\"} "
                    "IF attribute_not_exists(MsgID)",
@@ -249,9 +249,10 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_RELOAD] = {
         .word = "RELOAD", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_RELOAD },
         .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_CHANGES,
-        .grammar = "RELOAD [CHECK]",
+        .grammar = "RELOAD [CHECK | FORCE]",
         .summary = "reload the Lua modules; if the new ones have an error, the old ones stay active. "
-                   "CHECK only lists what would be created, rebuilt or discarded",
+                   "CHECK only lists what would be created, rebuilt or discarded. "
+"FORCE takes a cluster back to this node's older files",
         .example = "RELOAD",
     },
     [PL_VERB_UPGRADE] = {

@@ -121,6 +121,7 @@ enum { PL_VERB_ARGUMENTS_MAX = 2 };
     X(VALUES, "VALUES", VALUES, "VALUES {\":name\":value}")                                                  \
     X(CAPACITY, "CAPACITY", CAPACITY, "CAPACITY TOTAL|INDEXES")                                              \
     X(RAW, "RAW", NOTHING, "RAW")                                                                            \
+    X(DYNAMODB, "DYNAMODB", NOTHING, "DYNAMODB")                                                             \
     X(MATCH, "MATCH", MATCH, "MATCH ANY|ALL")                                                                \
     X(SNIPPETS, "SNIPPETS", SNIPPETS, "SNIPPETS name, ...")
 

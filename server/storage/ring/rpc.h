@@ -24,8 +24,8 @@ enum pl_group_rpc_kind {
     PL_GROUP_RPC_MIGRATED,    /* engine/shard/migrations.h */
     PL_GROUP_RPC_ASK_GAP, /* engine/shard/recovery/history_gaps.h, as is the next. Older releases drop both */
     PL_GROUP_RPC_TELL_GAP,
-    PL_GROUP_RPC_STAMPED,    /* engine/shard/archive/stamps.h. It needs PL_FEATURE_ARCHIVE */
-    PL_GROUP_RPC_DUPLICATES, /* engine/shard/maintain.h */
+    PL_GROUP_RPC_STAMPED,   /* engine/shard/archive/stamps.h. It needs PL_FEATURE_ARCHIVE */
+    PL_GROUP_RPC_STOP_FILL, /* engine/shard/maintain.h */
 };
 
 enum pl_group_message_kind {

@@ -322,7 +322,7 @@ describe("perilune import", function()
       at:fails(IMPORT, "it is the ttl, and text never expires")
       assert.are.equal("", at:items "Birds")
     end
-    at:run(IMPORT .. "--type Until:S")
+    at:run(IMPORT .. "--raw --type Until:S")
     at:run "perilune export $AT Birds out.csv && perilune import $AT Birds out.csv"
     assert.are.equal('{"Id":"a","Until":"2090-01-31"}', at:items "Birds")
     write "Id,Until\na,\n"

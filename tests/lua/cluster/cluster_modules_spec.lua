@@ -59,6 +59,32 @@ describe("the Lua modules of a cluster", function()
     is_in_force "second"
   end)
 
+  it("do not go back to a node's outdated files, unless that is forced or the files have changed", function()
+    trio.open(modules "first")
+    local function start_with(name, version)
+      restart(name, { "--scripts", trio.write_modules(name, modules(version)) })
+    end
+    start_with("n2", "first")
+    trio.write_modules("n1", modules "second")
+    must("RELOAD", "n1")
+    for _, leader in ipairs { "n1", "n2" } do
+      cluster.lead(leader)
+      for _, request in ipairs { "RELOAD", "RELOAD CHECK" } do
+        says(trio.ask(request, "n2").error, "send RELOAD FORCE")
+      end
+      restart "n2"
+    end
+    is_in_force "second"
+    must("RELOAD FORCE", "n2")
+    is_in_force "first"
+    says(trio.ask("RELOAD", "n1").error, "send RELOAD FORCE")
+    start_with("n3", "third")
+    must("RELOAD", "n3")
+    trio.write_modules("n1", modules "first")
+    must("RELOAD", "n1")
+    is_in_force "first"
+  end)
+
   it("stay when a node starts with other files or with wrong ones, and at SIGHUP", function()
     local nodes = trio.open(modules "first")
     for _, name in ipairs(trio.names) do cluster.kill(name) end

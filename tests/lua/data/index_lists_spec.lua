@@ -124,14 +124,13 @@ describe("a list of index entries", function()
     assert.are.equal("ScriptErrorException", select(3, put { Count = 2 }))
   end)
 
-  it("leaves an item out of a backfill if it has too many entries, or is refused", function()
+  it("is not loaded if an item has too many entries, or is refused", function()
     open(GENERATED, "")
-    for id, entries in pairs { a = 2, b = 1001, c = 0 } do assert(put { Id = id, Count = entries }) end
     scratch.write_scripts(scripts, module("if post.Count == 0 then perilune.refuse 'none' end " .. GENERATED))
-    assert(db:reload())
-    db:run_due()
-    assert.are.equal(2, count())
-    assert.are.equal(2, db:stats("Posts").indexes.ByTag.left_out.items)
+    for entries, cause in pairs { [1001] = "too many entries", [0] = "none" } do
+      assert(put { Count = entries })
+      assert.matches("would fail: .*" .. cause, (select(2, db:reload())))
+    end
   end)
 
   describe("with a migration", function()

@@ -82,7 +82,7 @@ describe("an expired item", function()
     local db = with_things { ttl_sweep_ms = 10 }
     local now = os.time()
     for i, t in ipairs { tostring(now - 10), -1, perilune.list { now - 10 }, now - 5 * 365 * 86400 - 60, true } do
-      assert(db:put("Things", { P = "kept" .. i, T = t }))
+      assert(db:load("Things", { { P = "kept" .. i, T = t } }, { raw = true }))
     end
     assert(db:put("Things", { P = "gone", T = now - 5 * 365 * 86400 + 3600 }))
     until_expired(db, 1)

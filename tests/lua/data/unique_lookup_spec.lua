@@ -40,7 +40,11 @@ for _, where in ipairs { "one server", "two groups" } do
   describe(("a unique global index in %s #direct"):format(where), function()
     local scripts, db, address
 
-    local function write(fields) scratch.write_scripts(scripts, { ["users.lua"] = MODULE:format(fields) }) end
+    local function write(fields)
+      local all = not fields:find "migrations" and json.decode(db:must "DESCRIBE Users").migrations
+      if all then fields = ("%s migrations = { { name = %q } },"):format(fields, all[#all].name) end
+      scratch.write_scripts(scripts, { ["users.lua"] = MODULE:format(fields) })
+    end
     local function index_state(name)
       local state
       cluster.wait_until("the fill ends", function()
@@ -168,7 +172,7 @@ for _, where in ipairs { "one server", "two groups" } do
         ['GET Users/None {"Mail":"m1"}'] = "does not have the specified index",
         ['GET Users/ByMail {"Id":1}'] = "index ByMail has the key Mail:S",
         ['GET Users/ByMail {"Mail":"m1","Id":1}'] = "index ByMail has the key Mail:S",
-        ["SCAN Users DUPLICATES"] = "DUPLICATES needs a global index",
+        ["SCAN Users DUPLICATES"] = "DUPLICATES needs an index with unique = true",
       } do
         assert.matches("^ERR ValidationException .*" .. message, db:ask(request))
       end

@@ -52,9 +52,10 @@ for _, where in ipairs { "one server", "a follower", "two groups" } do
 
     lazy_setup(function()
       scripts = scratch.scripts { ["users.lua"] = USERS:format "", ["orders.lua"] = ORDERS }
-      local folder, nodes = ring.open("--partitions", "8", "--scripts", scripts)
+      local flags = { "--scripts", scripts, "--script-time-ms", "10000" } -- a function that is too slow stops the fill
+      local folder, nodes = ring.open("--partitions", "8", table.unpack(flags))
       if where == "one server" then
-        nodes.n1 = assert(server.start(folder .. "/n1.log", "--data", folder .. "/n1", "--scripts", scripts))
+        nodes.n1 = assert(server.start(folder .. "/n1.log", "--data", folder .. "/n1", table.unpack(flags)))
       else
         local groups = where == "two groups" and 2 or 1
         ring.start("n1", "--ring", "--bootstrap-expect", "1", "--voters", "1", "--groups", tostring(groups))

@@ -134,7 +134,7 @@ for _, node_count in ipairs { 1, 6 } do
     end)
     after_each(function() assert.matches('"ok":true', db:must "CHECK") end)
 
-    it("stops at a duplicate in any group, also in a restored table, and holds up no other index", function()
+    it("lists a duplicate in any group, also in a restored table, and holds up no other index", function()
       local with_duplicate
       for org = 1, ORGS do
         load ""
@@ -142,12 +142,11 @@ for _, node_count in ipairs { 1, 6 } do
         with_duplicate = db:moment "Users"
         load((INDEX:gsub("BySeat", 'ById = { partition_key = "Id:N" }, %0')))
         assert.are.equal("duplicates", final_state())
-        db:wait_for("STATS Users", ('"left_out":{"items":2,"first":%%[{"key":{"Id":1,"Org":%d}'):format(org))
+        db:wait_for("SCAN Users/BySeat DUPLICATES COUNT", '"count":2')
         db:wait_for("STATS Users", '"has_duplicates":true')
         db:wait_for("COUNT Users/ById", "^END")
         db:must("PUT Users %s", item(org, 2, 2))
       end
-      db:must "RELOAD"
       assert.are.equal("active", final_state())
       db:restore("Users", "Earlier", "AT " .. with_duplicate)
       db:restore("Users", "Latest", "AT " .. db:moment "Users")

@@ -194,7 +194,8 @@ for _, kind in ipairs(deployments.KINDS) do
       assert.are.equal(150, db:count("Tried", nil, { filter = "N = 21", consistent = true }))
       at:reload(module("Tried", TRIGGER, DOUBLE:format ""))
       at:await_migration("Tried", "double", "finished")
-      assert.matches("migration double: if this is a rollback", check())
+      scratch.write_scripts(at.scripts, module("Tried", TRIGGER))
+      assert.matches("passed the migration double, which this module lacks", (select(2, db:check_reload())))
       assert.matches("double was edited", check((DOUBLE:format(""):gsub("%* 2", "* 3"))))
       for _ = 1, 2 do assert.matches("likely mistake", check(DOUBLE:format "", 'ttl = Until')) end
       assert.are.equal("{}", check(DOUBLE:format "", " "))

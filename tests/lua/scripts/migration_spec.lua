@@ -99,10 +99,11 @@ describe("a migration #direct", function()
       assert.are.equal(by, tail.from:read "l":find '"by":"migration"' ~= nil, "record " .. i)
     end
     tail:close()
-    assert.matches("^OK", reload "")
+    for _, older in ipairs { "", DOUBLE } do assert.matches('^ERR .*list { name = "plus" }', reload(older)) end
+    assert.matches("^OK", reload '{ name = "plus" }')
     db:stop()
     start()
-    assert.matches("^OK", reload(DOUBLE))
+    assert.matches("^OK", reload(DOUBLE .. ", plus"))
     await "finished"
     db:must 'UPDATE Things {"P":"a","K":1} ADD N 1'
     assert.are.equal(22, get(1))

@@ -10,11 +10,11 @@ local trio = require "trio"
 
 local ITEMS, FAST, SLOW = 600, 100000, 1 -- a rate of 1 stops a rebuild when the reserve of 300 units is used up
 
--- Each entry says which version has computed it. Version 3 gives no entry to every 7th item, and fails for item 10.
+-- Each entry says which version has computed it. Version 3 gives no entry to every 7th item.
 local THINGS = [[
 local function project(item)
   if $version == 3 and item.Id % 7 == 0 then return nil end
-  assert($version ~= 3 or item.Id ~= 10, "not this one")
+  if $version == 3 and item.Id == 10 then return { Key = 10 } end -- which has the wrong type
   return { Key = "v$version-" .. item.Id % 50, N = item.N }
 end
 return { table = "Things", partition_key = "Group:N", sort_key = "Id:N", throughput = { read = 1e6, write = 1e6 },

@@ -116,6 +116,7 @@ describe("RELOAD CHECK", function()
         procedures = { old = error, setting = function() return require("perilune").setting "key" end } }]],
       ["b.lua"] = [[return { table = "Guarded", partition_key = "P:N", before_write = error }]],
     }
+    assert(os.execute("chmod 600 " .. folder .. "/settings"))
     running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder,
       "--script-settings", folder .. "/settings"))
   end)
@@ -170,6 +171,6 @@ describe("RELOAD CHECK", function()
       assert.is_truthy(ask("RELOAD CHECK"):find(sentence, 1, true))
       assert.are.equal(ask "RELOAD", ask "RELOAD CHECK")
     end
-    assert.matches("CHECK or the end of the line", ask "RELOAD CHEKC")
+    assert.matches("CHECK, FORCE or the end of the line", ask "RELOAD CHEKC")
   end)
 end)

@@ -115,8 +115,8 @@ for _, kind in ipairs { "embedded", "ring" } do
       end)
 
       it("report the items that would drop out or refuse updates", function()
-        local sample = check((INDEXES:gsub("Tag:S", "Tag:N"):gsub("= 2", "= 3"):gsub("item.Tag", "item.Typo.x")))
-        for name, cause in pairs { ByTag = "Key Tag", Near = "V, Expected: 3", Made = "Tried.lua:2: .*Typo" } do
+        local sample = check((INDEXES:gsub("Tag:S", "Tag:N"):gsub("= 2", "= 3"):gsub("item.Tag", "item.K")))
+        for name, cause in pairs { ByTag = "Key Tag", Near = "V, Expected: 3", Made = "M must be" } do
           finds(sample, sample.indexes[name].dropped, cause)
           finds(sample, sample.indexes[name].left_out, cause)
           if name ~= "Near" then finds(sample, sample.indexes[name].refuse_updates, cause) end

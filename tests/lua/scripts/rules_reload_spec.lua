@@ -63,7 +63,7 @@ describe("the sample of a reload #direct", function()
       for _, code in ipairs { "return missing", "error(select(2, pcall(function() return missing end)))" } do
         assert.matches("has an item for which its module would fail", (select(2, check(code))))
       end
-      assert(check "error(item.Text)")
+      assert.are.equal(name ~= "index", check "error(item.Text)" ~= nil) -- each error of a project counts
     end)
   end
 end)

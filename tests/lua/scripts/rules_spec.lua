@@ -129,7 +129,7 @@ for _, kind in ipairs(deployments.KINDS) do
     lazy_setup(function()
       deployment = deployments.open(kind, files)
       assert(deployment.db:put("Items", { Id = 1, N = 1 }))
-      assert(deployment.db:put("Items", { Id = 9, Until = "a client may write this" }))
+      assert(deployment.db:load("Items", { { Id = 9, Until = "a raw write may store this" } }, { raw = true }))
     end)
     lazy_teardown(function() deployment:close() end)
 
@@ -199,7 +199,7 @@ describe("the rules", function()
 
   it("for db and args apply to closures", function()
     local db = open { ["items.lua"] = ITEMS, ["done.lua"] = files["done.lua"] }
-    assert(db:load("Items", { { Id = 1, N = 1 }, { Id = 9, Until = "text" } }))
+    assert(db:load("Items", { { Id = 1, N = 1 }, { Id = 9, Until = "text" } }, { raw = true }))
     for i, case in ipairs(CASES) do
       local globals = setmetatable({ perilune = perilune }, { __index = _G })
       globals.require = load(SHARED, "=shared", "t", globals)
@@ -341,11 +341,11 @@ describe("the rules", function()
     assert(db:call("show", { Id = "a" }))
   end)
 
-  it("refuse a time to live that before_write has set, but not one of the client", function()
+  it("refuse a time to live that before_write has set", function()
     local db = open { ["a.lua"] = module [[ttl = "At", before_write = function(_, new)
       return { Id = new.Id, At = new.At or new.Ends * 1000 } end]] }
     has("At of Things is 10^12 or more", select(2, db:put("Things", { Id = "a", Ends = os.time() })))
-    assert(db:put("Things", { Id = "a", At = "text", Other = 1 }))
+    assert(db:put("Things", { Id = "a", At = os.time(), Other = 1 }))
   end)
 
   for _, read in ipairs { "item.Private", "perilune.copy(item).Private" } do

@@ -225,7 +225,7 @@ describe("a program's slip is one warning on stderr, and the program goes on: #d
   end)
 end)
 
-describe("a TTL that will never expire", function()
+describe("a raw TTL that will never expire", function()
   for value, found in pairs {
     ["os.time() * 1000"] = "milliseconds", ["tostring(os.time())"] = "a string", ["3600"] = "a duration",
     ["os.time()"] = false, ["253402300799"] = false, ["0"] = false,
@@ -234,7 +234,7 @@ describe("a TTL that will never expire", function()
       local text, code = server.execute(os.getenv "PL_LUA" .. " -e " .. server.quote(([[
         local db <close> = assert(require("perilune").open { memory = true, partitions = 1 })
         assert(db:create_table { table = "Things", partition_key = "P:N", ttl = "Until" })
-        for i = 1, 3 do assert(db:put("Things", { P = i, Until = %s })) end]]):format(value)))
+        for i = 1, 3 do assert(db:load("Things", { { P = i, Until = %s } }, { raw = true })) end]]):format(value)))
       assert.are.equal(0, code, text)
       assert.are.equal(found and 1 or 0, select(2, text:gsub("an item will not expire", "")), text)
       if found then assert.matches("table Things: Until holds " .. found, text, 1, true) end

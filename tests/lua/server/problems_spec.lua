@@ -22,6 +22,7 @@ describe("PROBLEMS #direct", function()
   before_each(function()
     folder = scratch.scripts { settings = "key = hunter2hunter2", ["orders.lua"] = problems.ORDERS,
       ["prices.lua"] = problems.PRICES }
+    assert(os.execute("chmod 600 " .. folder .. "/settings"))
     running = assert(server.start(folder .. "/log", "--in-memory", "yes", "--scripts", folder,
       "--script-settings", folder .. "/settings"))
   end)
@@ -85,7 +86,7 @@ describe("PROBLEMS #direct", function()
     reload { ["users.lua"] = module:format "" }
     for id = 1, 2 do send('PUT Users {"Org":1,"Id":%d,"Mail":"a"}', id) end
     reload { ["users.lua"] = module:format 'indexes = { ByMail = { sort_key = "Mail:S", unique = true } }' }
-    problems.wait_for(running, "index Users/ByMail", function(rows) return rows[1].state == "duplicates" end)
+    problems.wait_for(running, "index Users/ByMail", function(rows) return rows[1].state == "shared" end)
   end)
 
   it("shows a likely mistake as a warning", function()

@@ -63,7 +63,7 @@ static void a_verb_is_followed_by_what_it_takes(void)
     check("DEADLETTERS Messages/", "Messages/", "Messages/welcome", "Messages/welcome");
     check("STATS U", "U", "Users", "Users");
     check("BATCH ", "", "", "GET WRITE");
-    check("RELOAD ", "", "CHECK", "CHECK");
+    check("RELOAD ", "", "", "CHECK FORCE");
     check("TAIL Messages ", "", "FROM", "FROM");
     check("TAIL Messages FROM ", "", "", "oldest latest");
     check("DEADLETTERS Messages/welcome R", "R", "REPLAY", "REPLAY");

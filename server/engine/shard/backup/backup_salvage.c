@@ -301,7 +301,8 @@ static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *t
 
         if (is_affected(shard, index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id) ||
             is_affected(shard, PL_KIND_INDEX_PLACE, index->id) ||
-            (index->is_unique && is_affected(shard, PL_KIND_UNIQUE, index->id)) ||
+            (index->is_unique && (is_affected(shard, PL_KIND_UNIQUE, index->id) ||
+                                  is_affected(shard, PL_KIND_HEAD, pl_claim_shared_id(index->id)))) ||
             (index->has_claims && may_lack_claims(shard, index)) ||
             is_affected(shard, PL_KIND_HEAD, index->id))
             return true;
@@ -336,6 +337,7 @@ static int rebuild(const struct pl_backup_salvage *salvage, const struct pl_tabl
         rc = pl_catalog_discard_index(salvage->catalog, index, salvage->change);
         index->id = pl_catalog_draw_id(salvage->catalog, salvage->change);
         index->state = PL_INDEX_BACKFILLING;
+        index->fill_mode = PL_FILL_SKIPS;
         index->rebuild_id = 0;
         index->is_rebuilding = index->has_duplicates = false;
     }

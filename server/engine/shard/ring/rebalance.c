@@ -180,7 +180,7 @@ struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 static void hear_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
-    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_DUPLICATES);
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_STOP_FILL);
     uint16_t from = pl_fields_take_u16(&in);
 
     if (in.failed)
@@ -205,8 +205,8 @@ static void hear_rpc(struct pl_shard *shard, struct pl_bytes bytes)
         pl_shard_take_migration_report(shard, in.rest);
     else if (kind == PL_GROUP_RPC_FEATURES)
         pl_shard_take_feature_request(shard, in.rest);
-    else if (kind == PL_GROUP_RPC_DUPLICATES)
-        pl_shard_take_duplicates_report(shard, in.rest);
+    else if (kind == PL_GROUP_RPC_STOP_FILL)
+        pl_shard_take_stop_report(shard, in.rest);
 }
 
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
