@@ -263,7 +263,7 @@ int pl_import_swaps_add(struct pl_import_swaps *import, const struct pl_row *row
     int rc;
 
     if (row->item.bytes.len == 0 ||
-        (is_rejected ? !pl_swaps_is_duplicate(row->reason) : import->swaps.count == 0))
+        (is_rejected ? !pl_swaps_is_duplicate(row->reason) : import->swaps.items.count == 0))
         return pl_import_state_add(import->state, row, why);
     rc = append_key(import->table, row->item, &key);
     if (rc == 0)

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { BUCKET_COUNT = 1 << 16, KEPT_BYTES_MAX = 64 << 20 };
+enum { KEPT_BYTES_MAX = 64 << 20 };
 
 /* ---- the items that wait ---------------------------------------------------------------------------- */
 
@@ -15,19 +15,19 @@ bool pl_swaps_is_duplicate(const char *refusal)
     return pl_bytes_has_prefix(pl_str(refusal), pl_str(PL_DUPLICATE_REFUSAL));
 }
 
-static struct pl_swap **bucket_of(const struct pl_swaps *swaps, struct pl_bytes key)
+static struct pl_swap *item_at(struct pl_hash_entry *link)
 {
-    return &swaps->buckets[pl_key_hash(key) % BUCKET_COUNT];
+    return pl_container_of(link, struct pl_swap, link);
 }
 
-/* The newest item with this key is the first in its bucket. */
 static struct pl_swap *find_newest(const struct pl_swaps *swaps, struct pl_bytes key)
 {
-    struct pl_swap *item = swaps->count == 0 || key.len == 0 ? NULL : *bucket_of(swaps, key);
-
-    while (item != NULL && !pl_bytes_equal(item->key, key))
-        item = item->next_in_bucket;
-    return item;
+    if (swaps->items.count == 0 || key.len == 0)
+        return NULL;
+    PL_HASH_TABLE_EACH_WITH (at, &swaps->items, pl_key_hash(key))
+        if (pl_bytes_equal(item_at(at)->key, key))
+            return item_at(at);
+    return NULL;
 }
 
 /* NULL unless an item with this key is still to be written. */
@@ -82,16 +82,10 @@ int pl_swaps_add(struct pl_swaps *swaps, const struct pl_swap *item, struct pl_r
 
     if (rc != 0)
         return rc;
-    if (swaps->buckets == NULL)
-        swaps->buckets = pl_arena_zalloc(&swaps->arena, BUCKET_COUNT, sizeof(struct pl_swap *));
-    copy = swaps->buckets == NULL ? NULL : copy_item(swaps, item);
+    copy = copy_item(swaps, item);
     if (copy == NULL)
         return PL_ENOMEM;
-    copy->next_in_bucket = *bucket_of(swaps, copy->key);
-    *bucket_of(swaps, copy->key) = copy;
-    *(swaps->last == NULL ? &swaps->first : &swaps->last->next) = copy;
-    swaps->last = copy;
-    swaps->count++;
+    pl_hash_table_add(&swaps->items, &copy->link, pl_key_hash(copy->key));
     return 0;
 }
 
@@ -104,9 +98,10 @@ int pl_swaps_end(struct pl_swaps *swaps, struct pl_reason *why)
 {
     int rc = 0;
 
-    for (struct pl_swap *item = swaps->first; item != NULL && rc == 0; item = item->next)
-        if (item->state != PL_SWAP_DONE)
-            rc = finish(swaps, item, item->refusal, why);
+    for (struct pl_hash_entry *at = swaps->items.oldest; at != NULL && rc == 0; at = at->newer)
+        if (item_at(at)->state != PL_SWAP_DONE)
+            rc = finish(swaps, item_at(at), item_at(at)->refusal, why);
+    pl_hash_table_deinit(&swaps->items);
     pl_arena_deinit(&swaps->arena);
     *swaps = (struct pl_swaps){ .write = swaps->write, .done = swaps->done, .state = swaps->state };
     return rc;
@@ -198,7 +193,9 @@ int pl_swaps_write(struct pl_swaps *swaps, struct pl_reason *why)
     struct search s = { .swaps = swaps };
     int rc = 0;
 
-    for (struct pl_swap *item = swaps->first; item != NULL && rc == 0; item = item->next) {
+    for (struct pl_hash_entry *at = swaps->items.oldest; at != NULL && rc == 0; at = at->newer) {
+        struct pl_swap *item = item_at(at);
+
         if (item->state == PL_SWAP_WAITING)
             rc = push(&s, item);
         while (rc == 0 && s.depth > 0)

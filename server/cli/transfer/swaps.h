@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/error.h"
+#include "base/hash_table.h"
 
 /**
  * Writes the items that a unique index has refused only because of their order. Such an item needs a value that another
@@ -24,7 +25,7 @@ struct pl_swap {
     bool is_stored;       /* the table is known to have an item with this key */
 
     /* Private. */
-    struct pl_swap *next, *next_in_bucket;
+    struct pl_hash_entry link;
     enum { PL_SWAP_WAITING, PL_SWAP_TRIED, PL_SWAP_DONE } state;
     size_t position, group_start; /* in the stack, while it is TRIED */
 };
@@ -44,8 +45,8 @@ struct pl_swaps {
     void *state;
 
     struct pl_arena arena;
-    struct pl_swap *first, *last, **buckets;
-    size_t count, size_bytes;
+    struct pl_hash_table items;
+    size_t size_bytes;
 };
 
 /** True if this is the message of a unique index. */

@@ -60,11 +60,11 @@ static int append_largest(struct pl_buf *out, const char *field, const struct pl
     if (sorted == NULL)
         return PL_ENOMEM;
     pl_buf_append_format(out, " %s=", field);
-    for (uint32_t i = 0; i < tally->count && i < NAMES_MAX; i++)
+    for (uint32_t i = 0; i < tally->entries.count && i < NAMES_MAX; i++)
         pl_buf_append_format(out, "%s%.*s(%" PRIu64 ")", i > 0 ? "," : "", (int)sorted[i]->name_len,
                              sorted[i]->name, atomic_load(&sorted[i]->calls));
-    if (tally->count > NAMES_MAX)
-        pl_buf_append_format(out, " more_%s=%u", field, tally->count - NAMES_MAX);
+    if (tally->entries.count > NAMES_MAX)
+        pl_buf_append_format(out, " more_%s=%zu", field, tally->entries.count - NAMES_MAX);
     free(sorted);
     return pl_buf_status(out);
 }

@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-enum { BUCKETS_MIN = 16 };
-
 const char *pl_tally_kind_name(enum pl_tally_kind kind)
 {
     static const char *const names[PL_TALLY_KIND_TOTAL] = { "table", "procedure", "key" };
@@ -30,63 +28,32 @@ static bool always(void *state, const struct pl_tally_entry *entry)
 void pl_tally_deinit(struct pl_tally *tally)
 {
     pl_tally_remove_if(tally, always, NULL);
-    free(tally->buckets);
+    pl_hash_table_deinit(&tally->entries);
     pthread_mutex_destroy(&tally->lock);
 }
 
-static struct pl_tally_entry **chain_of(const struct pl_tally *tally, struct pl_bytes name)
+static struct pl_tally_entry *entry_at(struct pl_hash_entry *link)
 {
-    return &tally->buckets[XXH3_64bits(name.data, name.len) & (tally->bucket_count - 1)];
+    return pl_container_of(link, struct pl_tally_entry, link);
 }
 
 struct pl_tally_entry *pl_tally_find(const struct pl_tally *tally, struct pl_bytes name)
 {
-    struct pl_tally_entry *entry = tally->count == 0 ? NULL : *chain_of(tally, name);
-
-    while (entry != NULL && !pl_bytes_equal(pl_tally_name(entry), name))
-        entry = entry->next;
-    return entry;
-}
-
-static void link_entry(struct pl_tally *tally, struct pl_tally_entry *entry)
-{
-    struct pl_tally_entry **chain = chain_of(tally, pl_tally_name(entry));
-
-    entry->next = *chain;
-    *chain = entry;
-}
-
-static int grow(struct pl_tally *tally)
-{
-    uint32_t old_count = tally->bucket_count, count = old_count == 0 ? BUCKETS_MIN : 2 * old_count;
-    struct pl_tally_entry **old = tally->buckets, **buckets = calloc(count, sizeof(struct pl_tally_entry *));
-
-    if (buckets == NULL)
-        return PL_ENOMEM;
-    tally->buckets = buckets;
-    tally->bucket_count = count;
-    for (uint32_t i = 0; i < old_count; i++)
-        for (struct pl_tally_entry *entry = old[i], *next; entry != NULL; entry = next) {
-            next = entry->next;
-            link_entry(tally, entry);
-        }
-    free(old);
-    return 0;
+    PL_HASH_TABLE_EACH_WITH (at, &tally->entries, XXH3_64bits(name.data, name.len))
+        if (pl_bytes_equal(pl_tally_name(entry_at(at)), name))
+            return entry_at(at);
+    return NULL;
 }
 
 static struct pl_tally_entry *add_unlocked(struct pl_tally *tally, struct pl_bytes name)
 {
-    struct pl_tally_entry *entry;
+    struct pl_tally_entry *entry = calloc(1, sizeof *entry + name.len);
 
-    if (tally->count == tally->bucket_count && grow(tally) != 0)
-        return NULL;
-    entry = calloc(1, sizeof *entry + name.len);
     if (entry == NULL)
         return NULL;
     entry->name_len = name.len;
     memcpy(entry->name, name.data, name.len);
-    link_entry(tally, entry);
-    tally->count++;
+    pl_hash_table_add(&tally->entries, &entry->link, XXH3_64bits(name.data, name.len));
     return entry;
 }
 
@@ -103,18 +70,14 @@ struct pl_tally_entry *pl_tally_add(struct pl_tally *tally, struct pl_bytes name
 void pl_tally_remove_if(struct pl_tally *tally,
                         bool (*is_gone)(void *state, const struct pl_tally_entry *entry), void *state)
 {
-    for (uint32_t i = 0; i < tally->bucket_count; i++)
-        for (struct pl_tally_entry **at = &tally->buckets[i], *entry; (entry = *at) != NULL;) {
-            if (!is_gone(state, entry)) {
-                at = &entry->next;
-                continue;
-            }
-            pthread_mutex_lock(&tally->lock);
-            *at = entry->next;
-            tally->count--;
-            pthread_mutex_unlock(&tally->lock);
-            free(entry);
-        }
+    PL_HASH_TABLE_EACH (at, &tally->entries) {
+        if (!is_gone(state, entry_at(at)))
+            continue;
+        pthread_mutex_lock(&tally->lock);
+        pl_hash_table_remove(&tally->entries, at);
+        pthread_mutex_unlock(&tally->lock);
+        free(entry_at(at));
+    }
 }
 
 static int merge_entry(struct pl_tally *sum, const struct pl_tally_entry *from)
@@ -139,10 +102,8 @@ int pl_tally_merge(struct pl_tally *sum, struct pl_tally *from)
     int rc = 0;
 
     pthread_mutex_lock(&from->lock);
-    for (uint32_t i = 0; i < from->bucket_count; i++)
-        for (const struct pl_tally_entry *entry = from->buckets[i]; entry != NULL && rc == 0;
-             entry = entry->next)
-            rc = merge_entry(sum, entry);
+    for (struct pl_hash_entry *at = from->entries.oldest; at != NULL && rc == 0; at = at->newer)
+        rc = merge_entry(sum, entry_at(at));
     pthread_mutex_unlock(&from->lock);
     return rc;
 }
@@ -159,14 +120,13 @@ static int compare_times(const void *first, const void *second)
 
 const struct pl_tally_entry **pl_tally_sorted(const struct pl_tally *tally)
 {
-    const struct pl_tally_entry **all = calloc((size_t)tally->count + 1, sizeof(struct pl_tally_entry *));
+    const struct pl_tally_entry **all = calloc(tally->entries.count + 1, sizeof(struct pl_tally_entry *));
     size_t count = 0;
 
     if (all == NULL)
         return NULL;
-    for (uint32_t i = 0; i < tally->bucket_count; i++)
-        for (const struct pl_tally_entry *entry = tally->buckets[i]; entry != NULL; entry = entry->next)
-            all[count++] = entry;
+    PL_HASH_TABLE_EACH (at, &tally->entries)
+        all[count++] = entry_at(at);
     qsort(all, count, sizeof(struct pl_tally_entry *), compare_times);
     return all;
 }

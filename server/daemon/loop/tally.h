@@ -3,6 +3,7 @@
 #define PL_DAEMON_LOOP_TALLY_H
 
 #include "base/bytes.h"
+#include "base/hash_table.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -15,9 +16,7 @@
  */
 struct pl_tally {
     pthread_mutex_t lock;
-    struct pl_tally_entry **buckets; /* chains, by the hash of the name */
-    uint32_t bucket_count;           /* 0, or a power of two */
-    uint32_t count;
+    struct pl_hash_table entries;
 };
 
 /** It stays at its address until it is removed. */
@@ -30,9 +29,9 @@ struct pl_tally_entry {
     /* Which request was last counted here, so that a batch counts once for each table. Not read by other threads. */
     uint64_t request_number;
 
-    struct pl_tally_entry *next;
+    struct pl_hash_entry link;
     size_t name_len;
-    char name[];
+    char name[] __attribute__((counted_by(name_len)));
 };
 
 enum pl_tally_kind { PL_TALLY_TABLE, PL_TALLY_PROCEDURE, PL_TALLY_KEY, PL_TALLY_KIND_TOTAL };
@@ -61,7 +60,7 @@ void pl_tally_remove_if(struct pl_tally *tally,
 /** Add the counts of `from`, which may belong to another thread, to the caller's own `sum`. PL_ENOMEM. */
 int pl_tally_merge(struct pl_tally *sum, struct pl_tally *from);
 
-/** All `count` entries, those with the most time first. The caller frees the array. NULL: no memory. */
+/** All entries, those with the most time first. The caller frees the array. NULL: no memory. */
 const struct pl_tally_entry **pl_tally_sorted(const struct pl_tally *tally);
 
 /** For a counter that only one thread writes, which needs no locked instruction. */

@@ -91,7 +91,7 @@ static bool deserves_entry(const struct pl_tally *tally, struct pl_loop *loop, e
                            struct pl_bytes name, bool is_proven)
 {
     return pl_tally_is_name(name) &&
-           ((is_proven && tally->count < UNKNOWN_NAMES_MAX) || look_up(loop, kind, name) == EXISTS);
+           ((is_proven && tally->entries.count < UNKNOWN_NAMES_MAX) || look_up(loop, kind, name) == EXISTS);
 }
 
 struct pl_tally_entry *pl_tally_meter_named(struct pl_tally_meter *meter, struct pl_loop *loop,
@@ -131,7 +131,7 @@ static bool is_obsolete(void *state, const struct pl_tally_entry *entry)
 
 void pl_tally_meter_prune(struct pl_tally_meter *meter, struct pl_loop *loop, enum pl_tally_kind kind)
 {
-    struct pruning pruning = { meter, loop, kind, meter->of[kind].count >= UNKNOWN_NAMES_MAX };
+    struct pruning pruning = { meter, loop, kind, meter->of[kind].entries.count >= UNKNOWN_NAMES_MAX };
 
     memset(meter->recent_tables, 0, sizeof meter->recent_tables);
     memset(meter->recent_keys, 0, sizeof meter->recent_keys);

@@ -61,7 +61,7 @@ static void put_report(struct pl_json_writer *w, struct pl_loop *loop, const str
                                                               "key_requests" };
     bool has_begun = false;
 
-    for (uint32_t i = 0; i < report->sum.count; i++) {
+    for (uint32_t i = 0; i < report->sum.entries.count; i++) {
         if (pl_tally_is_gone(loop, report->kind, pl_tally_name(report->sorted[i])))
             continue;
         if (!has_begun)
@@ -170,7 +170,8 @@ static void write_family(const struct family *family, const struct report *repor
     struct pl_buf labels = { 0 };
 
     pl_prometheus_write_head(out, family->name, "counter", family->help);
-    for (uint32_t i = 0; i < report->sum.count && i < PL_TALLY_SERIES_NAMES_MAX; i++, labels.len = 0) {
+    for (uint32_t i = 0; i < report->sum.entries.count && i < PL_TALLY_SERIES_NAMES_MAX;
+         i++, labels.len = 0) {
         pl_prometheus_add_label(&labels, pl_tally_kind_name(report->kind), pl_tally_name(report->sorted[i]));
         pl_prometheus_write_sample(out, family->name, &labels, family->value(report->sorted[i]));
     }

@@ -5,8 +5,6 @@
 #include "engine/records/place.h"
 #include "model/table_properties.h"
 
-enum { FIRST_BUCKETS = 32, GROWTH = 8 };
-
 bool pl_remote_reads_allow(const struct pl_table *table)
 {
     uint32_t supported = PL_TABLE_HAS_TTL | PL_TABLE_HAS_STREAM | PL_TABLE_HAS_TRIGGERS |
@@ -24,6 +22,7 @@ void pl_remote_reads_clear(struct pl_remote_reads *reads)
     if (reads == NULL)
         return;
     atomic_fetch_sub(reads->node_bytes, reads->size_bytes);
+    pl_hash_table_deinit(&reads->by_place);
     pl_arena_deinit(&reads->arena);
     *reads =
         (struct pl_remote_reads){ .node_bytes = reads->node_bytes, .node_bytes_max = reads->node_bytes_max };
@@ -53,44 +52,23 @@ struct pl_bytes pl_remote_reads_keep(struct pl_remote_reads *reads, struct pl_by
     return to == NULL ? (struct pl_bytes){ 0 } : copy_to(to, bytes);
 }
 
-static struct pl_remote_read **bucket_of(const struct pl_remote_reads *reads, const struct pl_place *place)
+static uint64_t hash_of(const struct pl_place *place)
 {
-    return &reads->buckets[pl_key_hash(place->full.len > 0 ? place->full : place->key) % reads->bucket_count];
+    return pl_key_hash(place->full.len > 0 ? place->full : place->key);
 }
 
 const struct pl_remote_read *pl_remote_reads_find(const struct pl_remote_reads *reads,
                                                   const struct pl_place *place, bool is_query)
 {
-    const struct pl_remote_read *read = reads->count == 0 ? NULL : *bucket_of(reads, place);
+    if (reads->count == 0)
+        return NULL;
+    PL_HASH_TABLE_EACH_WITH (at, &reads->by_place, hash_of(place)) {
+        const struct pl_remote_read *read = pl_container_of(at, struct pl_remote_read, link);
 
-    while (read != NULL && (read->is_query != is_query || !pl_place_equal(&read->place, place)))
-        read = read->next_in_bucket;
-    return read;
-}
-
-static void insert(struct pl_remote_reads *reads, struct pl_remote_read *read)
-{
-    struct pl_remote_read **bucket = bucket_of(reads, &read->place);
-
-    read->next_in_bucket = *bucket;
-    *bucket = read;
-}
-
-static bool grow(struct pl_remote_reads *reads)
-{
-    uint32_t old_count = reads->bucket_count, count = old_count == 0 ? FIRST_BUCKETS : old_count * GROWTH;
-    struct pl_remote_read **old = reads->buckets, **buckets = allocate(reads, count * sizeof(void *));
-
-    if (buckets == NULL)
-        return false;
-    reads->buckets = memset(buckets, 0, count * sizeof(void *));
-    reads->bucket_count = count;
-    for (uint32_t i = 0; i < old_count; i++)
-        for (struct pl_remote_read *read = old[i], *next; read != NULL; read = next) {
-            next = read->next_in_bucket;
-            insert(reads, read);
-        }
-    return true;
+        if (read->is_query == is_query && pl_place_equal(&read->place, place))
+            return read;
+    }
+    return NULL;
 }
 
 bool pl_remote_reads_add(struct pl_remote_reads *reads, const struct pl_place *place, bool is_query,
@@ -99,7 +77,7 @@ bool pl_remote_reads_add(struct pl_remote_reads *reads, const struct pl_place *p
     struct pl_remote_read *read;
     char *keys;
 
-    if (reads->count == PL_REMOTE_READS_MAX || (reads->count == 2 * reads->bucket_count && !grow(reads)))
+    if (reads->count == PL_REMOTE_READS_MAX)
         return false;
     read = allocate(reads, sizeof *read + place->key.len + place->full.len);
     if (read == NULL)
@@ -109,7 +87,7 @@ bool pl_remote_reads_add(struct pl_remote_reads *reads, const struct pl_place *p
                                                 copy_to(keys + place->key.len, place->full) },
                                      .partition = partition,
                                      .is_query = is_query };
-    insert(reads, read);
+    pl_hash_table_add(&reads->by_place, &read->link, hash_of(place));
     *(reads->wanted == NULL ? &reads->wanted : &reads->last->next) = read;
     reads->last = read;
     reads->count++;

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_EXECUTE_REMOTE_READS_H
 #define PL_ENGINE_EXECUTE_REMOTE_READS_H
 
+#include "base/hash_table.h"
 #include "engine/execute/commit.h"
 
 #include <stdatomic.h>
@@ -12,7 +13,8 @@
  * call, so one thread at a time has them.
  */
 struct pl_remote_read {
-    struct pl_remote_read *next, *next_in_bucket;
+    struct pl_remote_read *next;
+    struct pl_hash_entry link;
     struct pl_place place; /* of a query, `key` is its request (model/wire.h) */
     struct pl_item answer; /* NULL bytes: the item is absent. Of a query, `bytes` is its reply */
     uint16_t partition, group;
@@ -50,8 +52,8 @@ struct pl_remote_reads {
     /* Private. */
     struct pl_arena arena;
     size_t size_bytes;
-    struct pl_remote_read *last, **buckets;
-    uint32_t bucket_count;
+    struct pl_remote_read *last;
+    struct pl_hash_table by_place;
 };
 
 static inline bool pl_remote_reads_are_due(const struct pl_operation *op)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/outbox/sender.h"
 
-#include "base/list.h"
+#include "base/hash_table.h"
 #include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/outbox/receiver.h"
@@ -11,7 +11,6 @@
 #include <sys/param.h>
 
 enum {
-    BUCKETS = 1024,
     WINDOW_RECORDS = 256, /* sent, and not acknowledged */
     MESSAGE_BYTES = 1 << 20,
     STEP_MS = 5,
@@ -36,8 +35,8 @@ struct mark {
 };
 
 struct queue {
-    struct pl_list link; /* among all */
-    struct queue *next_in_bucket, *next_touched, *next_active;
+    struct pl_hash_entry link;
+    struct queue *next_touched, *next_active;
     struct pl_outbox_pair pair;
     uint64_t removed, acknowledged, sent, drawn;
     uint64_t gate;
@@ -62,14 +61,13 @@ struct queue {
 
 struct pl_outbox {
     struct pl_rpc_queue *rpcs;
-    struct pl_list queues;
+    struct pl_hash_table queues;
     struct queue *touched;
     struct queue *active; /* each step visits these. The others only have acknowledged records to remove */
     struct pl_outbox_stats stats;
     bool has_news;
     bool has_grown; /* a record was queued since the last removals */
     uint64_t stepped_batch, step_ns, remove_ns;
-    struct queue *buckets[BUCKETS];
     uint8_t silent_groups[(UINT16_MAX + 1) / 8]; /* a bit for each that has not answered an overdue queue */
     uint64_t queued_bytes[];                     /* by target */
 };
@@ -81,11 +79,10 @@ struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_co
     if (outbox == NULL)
         return NULL;
     outbox->rpcs = rpcs;
-    pl_list_init(&outbox->queues);
     return outbox;
 }
 
-static struct queue *queue_at(struct pl_list *link)
+static struct queue *queue_at(struct pl_hash_entry *link)
 {
     return pl_container_of(link, struct queue, link);
 }
@@ -110,7 +107,7 @@ void pl_outbox_free(struct pl_outbox *outbox)
 {
     if (outbox == NULL)
         return;
-    PL_LIST_EACH (at, &outbox->queues) {
+    PL_HASH_TABLE_EACH (at, &outbox->queues) {
         struct queue *queue = queue_at(at);
 
         while (queue->waits != NULL)
@@ -118,6 +115,7 @@ void pl_outbox_free(struct pl_outbox *outbox)
         pl_buf_deinit(&queue->marks);
         free(queue);
     }
+    pl_hash_table_deinit(&outbox->queues);
     free(outbox);
 }
 
@@ -128,18 +126,22 @@ struct pl_outbox_stats pl_outbox_stats(const struct pl_outbox *outbox)
 
 /* ---- the queues in memory ----------------------------------------------------------------------------- */
 
-static struct queue **slot_of(struct pl_outbox *outbox, struct pl_outbox_pair pair)
+/* No two pairs have the same hash. */
+static uint64_t hash_of(struct pl_outbox_pair pair)
 {
-    struct queue **at = &outbox->buckets[(pair.source * 67U + pair.target) % BUCKETS];
+    return (uint64_t)pair.source << 16 | pair.target;
+}
 
-    while (*at != NULL && ((*at)->pair.source != pair.source || (*at)->pair.target != pair.target))
-        at = &(*at)->next_in_bucket;
-    return at;
+static struct queue *find(const struct pl_outbox *outbox, struct pl_outbox_pair pair)
+{
+    struct pl_hash_entry *link = pl_hash_table_find(&outbox->queues, hash_of(pair));
+
+    return link != NULL ? queue_at(link) : NULL;
 }
 
 static uint64_t acknowledged(void *state, struct pl_outbox_pair pair)
 {
-    const struct queue *queue = *slot_of(state, pair);
+    const struct queue *queue = find(state, pair);
 
     return queue != NULL ? queue->acknowledged : 0;
 }
@@ -163,14 +165,14 @@ static void activate(struct pl_outbox *outbox, struct queue *queue)
 /* NULL: no memory. */
 static struct queue *find_or_add(struct pl_outbox *outbox, struct pl_outbox_pair pair)
 {
-    struct queue **at = slot_of(outbox, pair);
+    struct queue *queue = find(outbox, pair);
 
-    if (*at != NULL || (*at = malloc(sizeof **at)) == NULL)
-        return *at;
-    **at = (struct queue){ .pair = pair, .waits_end = &(*at)->waits };
-    pl_list_append(&outbox->queues, &(*at)->link);
+    if (queue != NULL || (queue = malloc(sizeof *queue)) == NULL)
+        return queue;
+    *queue = (struct queue){ .pair = pair, .waits_end = &queue->waits };
+    pl_hash_table_add(&outbox->queues, &queue->link, hash_of(pair));
     outbox->stats.queues++;
-    return *at;
+    return queue;
 }
 
 static void set_bytes(struct pl_outbox *outbox, struct queue *queue, uint64_t bytes)
@@ -231,7 +233,7 @@ static int load_queue(struct pl_outbox *outbox, struct pl_outbox_pair pair, stru
     struct queue *queue;
     int rc = pl_outbox_read_head(value, &head);
 
-    if (rc != 0 || (head.drawn == head.removed && *slot_of(outbox, pair) == NULL))
+    if (rc != 0 || (head.drawn == head.removed && find(outbox, pair) == NULL))
         return rc;
     queue = find_or_add(outbox, pair);
     if (queue == NULL)
@@ -247,7 +249,7 @@ int pl_outbox_load(struct pl_outbox *outbox, const struct pl_leader_turn *turn, 
     struct pl_outbox_pair pair = { .source = partition };
     int rc = 0;
 
-    PL_LIST_EACH (at, &outbox->queues)
+    PL_HASH_TABLE_EACH (at, &outbox->queues)
         if (queue_at(at)->pair.target == partition)
             activate(outbox, queue_at(at)); /* see deliver_here() */
     for (; rc == 0 && pair.target < turn->writer.partition_count; pair.target++) {
@@ -312,7 +314,7 @@ void pl_outbox_note(struct pl_outbox *outbox, struct pl_bytes change, uint64_t n
     struct pl_outbox_head head;
 
     while (take_head(&change, &pair, &head)) {
-        struct queue *queue = *slot_of(outbox, pair);
+        struct queue *queue = find(outbox, pair);
 
         if (queue == NULL || !queue->is_own)
             continue;
@@ -336,7 +338,7 @@ void pl_outbox_note(struct pl_outbox *outbox, struct pl_bytes change, uint64_t n
 
 void pl_outbox_give_up(struct pl_outbox *outbox, uint32_t source)
 {
-    PL_LIST_EACH (at, &outbox->queues) {
+    PL_HASH_TABLE_EACH (at, &outbox->queues) {
         struct queue *queue = queue_at(at);
 
         if (source != PL_OUTBOX_ALL && queue->pair.source != source)
@@ -360,7 +362,7 @@ void pl_outbox_begin(struct pl_outbox *outbox)
 
 void pl_outbox_touch(struct pl_outbox *outbox, uint32_t source)
 {
-    PL_LIST_EACH (at, &outbox->queues) {
+    PL_HASH_TABLE_EACH (at, &outbox->queues) {
         struct queue *queue = queue_at(at);
 
         if (queue->is_own && (source == PL_OUTBOX_ALL || queue->pair.source == source))
@@ -526,7 +528,7 @@ void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn,
     is_owner = pl_fields_take_bool(&in);
     last = pl_fields_take_u64(&in);
     outbox->silent_groups[from / 8] &= (uint8_t)~(1U << from % 8);
-    queue = in.failed ? NULL : *slot_of(outbox, pair);
+    queue = in.failed ? NULL : find(outbox, pair);
     if (queue == NULL)
         return;
     if (!is_owner) {
@@ -577,7 +579,7 @@ static bool is_due_for_removal(const struct pl_outbox *outbox, const struct queu
 
 static void remove_acknowledged(struct pl_outbox *outbox, struct pl_leader_turn *turn)
 {
-    PL_LIST_EACH (at, &outbox->queues) {
+    PL_HASH_TABLE_EACH (at, &outbox->queues) {
         struct queue *queue = queue_at(at);
 
         if (is_due_for_removal(outbox, queue, turn->now_ns) && turn->may_write(turn))
@@ -668,8 +670,7 @@ static bool needs_steps(const struct queue *queue, const struct pl_leader_turn *
 
 static void forget(struct pl_outbox *outbox, struct queue *queue)
 {
-    pl_list_remove(&queue->link);
-    *slot_of(outbox, queue->pair) = queue->next_in_bucket;
+    pl_hash_table_remove(&outbox->queues, &queue->link);
     outbox->stats.queues--;
     pl_buf_deinit(&queue->marks);
     free(queue);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/two_phase/coordinator.h"
 
+#include "base/hash_table.h"
 #include "base/timed_wait.h"
 #include "engine/catalog/catalog.h"
 #include "engine/records/change.h"
@@ -12,7 +13,6 @@
 #include <stdlib.h>
 
 enum {
-    BUCKETS = 256,
     TOKEN_SLOTS = 4096,
     TRANSACTIONS_MAX = 65536,
     REPEAT_MS = 100,
@@ -33,7 +33,7 @@ enum state {
 };
 
 struct transaction {
-    struct transaction *next;
+    struct pl_hash_entry link; /* by the counter of its id */
     enum state state;
     struct pl_attempt attempt;
     struct pl_operation *op; /* NULL: it is answered */
@@ -48,11 +48,10 @@ struct pl_coordinator {
     struct pl_holds *holds;
     struct pl_coordinator_callbacks callbacks;
     struct pl_coordinator_stats stats;
-    uint32_t count;
     uint64_t counter;
     uint64_t due_ns;                   /* of the next sweep */
     struct pl_buf change, own_intents; /* scratch */
-    struct transaction *buckets[BUCKETS];
+    struct pl_hash_table transactions;
     uint32_t tokens[TOKEN_SLOTS]; /* how many transactions have a token with that hash */
 };
 
@@ -69,12 +68,14 @@ struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs, struct pl_h
     return c;
 }
 
-static void free_first(struct pl_coordinator *c, struct transaction **at)
+static struct transaction *transaction_at(struct pl_hash_entry *link)
 {
-    struct transaction *t = *at;
+    return pl_container_of(link, struct transaction, link);
+}
 
-    *at = t->next;
-    c->count--;
+static void forget(struct pl_coordinator *c, struct transaction *t)
+{
+    pl_hash_table_remove(&c->transactions, &t->link);
     pl_attempt_deinit(&t->attempt);
     free(t);
 }
@@ -83,9 +84,9 @@ void pl_coordinator_free(struct pl_coordinator *c)
 {
     if (c == NULL)
         return;
-    for (size_t i = 0; i < BUCKETS; i++)
-        while (c->buckets[i] != NULL)
-            free_first(c, &c->buckets[i]);
+    PL_HASH_TABLE_EACH (at, &c->transactions)
+        forget(c, transaction_at(at));
+    pl_hash_table_deinit(&c->transactions);
     pl_buf_deinit(&c->change);
     pl_buf_deinit(&c->own_intents);
     free(c);
@@ -95,7 +96,7 @@ struct pl_coordinator_stats pl_coordinator_stats(const struct pl_coordinator *c)
 {
     struct pl_coordinator_stats stats = c->stats;
 
-    stats.is_idle = c->count == 0;
+    stats.is_idle = c->transactions.count == 0;
     return stats;
 }
 
@@ -131,11 +132,8 @@ static struct transaction *add(struct pl_coordinator *c, struct pl_lock_id id, u
 
     if (t == NULL)
         return NULL;
-    *t = (struct transaction){ .next = c->buckets[id.counter % BUCKETS],
-                               .attempt = { .id = id, .coordinator = partition },
-                               .since_ns = now_ns };
-    c->buckets[id.counter % BUCKETS] = t;
-    c->count++;
+    *t = (struct transaction){ .attempt = { .id = id, .coordinator = partition }, .since_ns = now_ns };
+    pl_hash_table_add(&c->transactions, &t->link, id.counter);
     wake_at(c, t, now_ns);
     return t;
 }
@@ -143,9 +141,12 @@ static struct transaction *add(struct pl_coordinator *c, struct pl_lock_id id, u
 /* NULL: no such attempt is running or committed. */
 static struct transaction *find(const struct pl_coordinator *c, struct pl_lock_id id)
 {
-    for (struct transaction *t = c->buckets[id.counter % BUCKETS]; t != NULL; t = t->next)
+    PL_HASH_TABLE_EACH_WITH (at, &c->transactions, id.counter) {
+        struct transaction *t = transaction_at(at);
+
         if (t->state >= PREPARING && t->state <= RESOLVED && pl_lock_id_equal(t->attempt.id, id))
             return t;
+    }
     return NULL;
 }
 
@@ -539,11 +540,15 @@ static void keep_preparing(struct pl_coordinator *c, const struct pl_leader_turn
 /* A committed one counts until its resolves, so that the repetition's client finds the writes. */
 static const struct transaction *find_twin(const struct pl_coordinator *c, const struct transaction *t)
 {
-    for (size_t i = 0; t->token_hash != 0 && c->tokens[t->token_hash % TOKEN_SLOTS] > 1 && i < BUCKETS; i++)
-        for (const struct transaction *other = c->buckets[i]; other != NULL; other = other->next)
-            if (other->token_hash == t->token_hash &&
-                (other->state == RESOLVING || other->attempt.id.counter < t->attempt.id.counter))
-                return other;
+    if (t->token_hash == 0 || c->tokens[t->token_hash % TOKEN_SLOTS] <= 1)
+        return NULL;
+    PL_HASH_TABLE_EACH (at, &c->transactions) {
+        const struct transaction *other = transaction_at(at);
+
+        if (other->token_hash == t->token_hash &&
+            (other->state == RESOLVING || other->attempt.id.counter < t->attempt.id.counter))
+            return other;
+    }
     return NULL;
 }
 
@@ -661,10 +666,11 @@ int pl_coordinator_begin(struct pl_coordinator *c, struct pl_leader_turn *turn, 
     struct pl_commit *commit = op->plan.commit;
     struct pl_priority priority = pl_coordinator_next_priority(c, turn->writer.clock);
     struct pl_lock_id id = { .group = c->rpcs->group, .term = turn->term, .counter = c->counter };
-    struct transaction *t = c->count < TRANSACTIONS_MAX ? add(c, id, op->plan.partition, turn->now_ns) : NULL;
+    struct transaction *t =
+        c->transactions.count < TRANSACTIONS_MAX ? add(c, id, op->plan.partition, turn->now_ns) : NULL;
 
     if (t == NULL)
-        return c->count < TRANSACTIONS_MAX ? PL_ENOMEM : PL_EOVERLOAD;
+        return c->transactions.count < TRANSACTIONS_MAX ? PL_ENOMEM : PL_EOVERLOAD;
     if (commit != NULL && commit->history.priority.serial == 0)
         commit->history.priority = priority;
     t->op = op;
@@ -725,21 +731,21 @@ static void advance(struct pl_coordinator *c, struct pl_leader_turn *turn, struc
 
 void pl_coordinator_step(struct pl_coordinator *c, struct pl_leader_turn *turn)
 {
-    if (c->count == 0 || (turn->now_ns < c->due_ns && !turn->is_stopping))
+    if (c->transactions.count == 0 || (turn->now_ns < c->due_ns && !turn->is_stopping))
         return;
     c->due_ns = turn->now_ns + REPEAT_MS * PL_MS_NS;
-    for (size_t i = 0; i < BUCKETS; i++)
-        for (struct transaction **at = &c->buckets[i], *t; (t = *at) != NULL;) {
-            if (t->due_ns <= turn->now_ns || (turn->is_stopping && t->op != NULL))
-                advance(c, turn, t);
-            if (t->state == ENDED) {
-                PL_ASSERT(t->op == NULL && t->token_hash == 0);
-                free_first(c, at);
-                continue;
-            }
+    PL_HASH_TABLE_EACH (at, &c->transactions) {
+        struct transaction *t = transaction_at(at);
+
+        if (t->due_ns <= turn->now_ns || (turn->is_stopping && t->op != NULL))
+            advance(c, turn, t);
+        if (t->state == ENDED) {
+            PL_ASSERT(t->op == NULL && t->token_hash == 0);
+            forget(c, t);
+        } else {
             wake_at(c, t, t->due_ns);
-            at = &t->next;
         }
+    }
 }
 
 /* ---- partitions and leadership ------------------------------------------------------------------------ */
@@ -783,30 +789,35 @@ int pl_coordinator_load(struct pl_coordinator *c, const struct pl_leader_turn *t
 
 void pl_coordinator_end_reservations(struct pl_coordinator *c)
 {
-    for (size_t i = 0; i < BUCKETS; i++)
-        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next)
-            if (t->state == RESERVED)
-                wake_at(c, t, 0);
-            else if (t->attempt.reserves && t->state < RESERVED)
-                fail(c, t, PL_ECONFLICT);
+    PL_HASH_TABLE_EACH (at, &c->transactions) {
+        struct transaction *t = transaction_at(at);
+
+        if (t->state == RESERVED)
+            wake_at(c, t, 0);
+        else if (t->attempt.reserves && t->state < RESERVED)
+            fail(c, t, PL_ECONFLICT);
+    }
 }
 
 void pl_coordinator_drop(struct pl_coordinator *c, uint16_t partition)
 {
-    for (size_t i = 0; i < BUCKETS; i++)
-        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next)
-            if (t->attempt.coordinator == partition && (t->state == RESTING || t->state == PREPARING))
-                fail(c, t, PL_EMOVED);
+    PL_HASH_TABLE_EACH (at, &c->transactions) {
+        struct transaction *t = transaction_at(at);
+
+        if (t->attempt.coordinator == partition && (t->state == RESTING || t->state == PREPARING))
+            fail(c, t, PL_EMOVED);
+    }
 }
 
 /* A commit that was in flight may be lost, so the next leadership begins from the stored records alone. */
 void pl_coordinator_lose_lead(struct pl_coordinator *c)
 {
-    for (size_t i = 0; i < BUCKETS; i++)
-        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next) {
-            if (t->state == RESTING || t->state == PREPARING)
-                fail(c, t, PL_ENOTLEADER);
-            set_state(c, t, t->op != NULL ? ORPHANED : ENDED);
-            wake_at(c, t, 0);
-        }
+    PL_HASH_TABLE_EACH (at, &c->transactions) {
+        struct transaction *t = transaction_at(at);
+
+        if (t->state == RESTING || t->state == PREPARING)
+            fail(c, t, PL_ENOTLEADER);
+        set_state(c, t, t->op != NULL ? ORPHANED : ENDED);
+        wake_at(c, t, 0);
+    }
 }

@@ -11,7 +11,8 @@
 enum { INQUIRE_MS = 50, OLD_MS = 1000 };
 
 struct pl_hold {
-    struct pl_hold *next;
+    struct pl_hash_entry link;
+    struct pl_hold *next_released;
     struct pl_lock_request *request;
     struct pl_lock_id attempt, prepare;
     uint16_t partition, coordinator;
@@ -24,27 +25,30 @@ struct pl_hold {
     char intents[];
 };
 
-static size_t bucket_of(struct pl_lock_id attempt)
+static uint64_t hash_of(struct pl_lock_id attempt)
 {
-    return (attempt.counter + attempt.group * UINT64_C(101)) % PL_HOLD_BUCKETS;
+    return attempt.counter << 16 | attempt.group;
+}
+
+static struct pl_hold *hold_at(struct pl_hash_entry *link)
+{
+    return pl_container_of(link, struct pl_hold, link);
 }
 
 bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt, bool of_claims)
 {
-    const struct pl_hold *hold = holds->buckets[bucket_of(attempt)];
-
-    while (hold != NULL &&
-           (!pl_lock_id_equal(hold->attempt, attempt) || pl_prepare_is_of_claims(hold->prepare) != of_claims))
-        hold = hold->next;
-    return hold != NULL;
+    PL_HASH_TABLE_EACH_WITH (at, &holds->held, hash_of(attempt))
+        if (pl_lock_id_equal(hold_at(at)->attempt, attempt) &&
+            pl_prepare_is_of_claims(hold_at(at)->prepare) == of_claims)
+            return true;
+    return false;
 }
 
 bool pl_holds_are_stalled(const struct pl_holds *holds, const struct pl_leader_turn *turn)
 {
-    for (size_t i = 0; i < PL_HOLD_BUCKETS; i++)
-        for (const struct pl_hold *hold = holds->buckets[i]; hold != NULL; hold = hold->next)
-            if (hold->request->is_awaited && pl_leader_turn_is_overdue(turn, hold->granted_ns))
-                return true;
+    PL_HASH_TABLE_EACH (at, &holds->held)
+        if (hold_at(at)->request->is_awaited && pl_leader_turn_is_overdue(turn, hold_at(at)->granted_ns))
+            return true;
     return false;
 }
 
@@ -67,8 +71,7 @@ static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct
         free(request);
         return PL_ENOMEM;
     }
-    *hold = (struct pl_hold){ .next = holds->buckets[bucket_of(record.attempt)],
-                              .request = request,
+    *hold = (struct pl_hold){ .request = request,
                               .attempt = record.attempt,
                               .prepare = record.prepare,
                               .partition = record.partition,
@@ -78,23 +81,19 @@ static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct
                               .since_ns = turn->now_ns,
                               .intents_len = record.intents.len };
     memcpy(hold->intents, record.intents.data, record.intents.len);
-    holds->buckets[bucket_of(record.attempt)] = hold;
-    holds->count++;
+    pl_hash_table_add(&holds->held, &hold->link, hash_of(record.attempt));
     holds->has_changed = request->is_held = true;
     pl_lock_table_add(holds->locks, request);
     return 0;
 }
 
-static void release(struct pl_holds *holds, struct pl_hold **at, uint64_t batch)
+static void release(struct pl_holds *holds, struct pl_hold *hold, uint64_t batch)
 {
-    struct pl_hold *hold = *at;
-
-    PL_ASSERT(holds->count > 0 && hold->request->is_held);
-    *at = hold->next;
-    hold->next = holds->released;
+    PL_ASSERT(hold->request->is_held);
+    pl_hash_table_remove(&holds->held, &hold->link);
+    hold->next_released = holds->released;
     hold->batch = batch;
     holds->released = hold;
-    holds->count--;
     holds->has_changed = true;
     pl_lock_table_remove(holds->locks, hold->request);
 }
@@ -103,10 +102,10 @@ static void free_released(struct pl_holds *holds, uint64_t applied_batch)
 {
     for (struct pl_hold **at = &holds->released, *hold; (hold = *at) != NULL;) {
         if (hold->batch > applied_batch) {
-            at = &hold->next;
+            at = &hold->next_released;
             continue;
         }
-        *at = hold->next;
+        *at = hold->next_released;
         pl_lock_table_admit_readers(holds->locks, hold->request);
         free(hold->request);
         free(hold);
@@ -131,24 +130,23 @@ int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uin
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-/* All records of one prepare are in one bucket, with the newest first. */
 int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes change, bool grows)
 {
     struct pl_bytes rest = change;
     struct pl_effect effect = { 0 };
     struct pl_lock_record last;
-    uint32_t before = holds->count;
+    size_t before = holds->held.count;
     int rc = 0;
 
     while (rc == 0 && pl_change_take(&rest, &effect) == 1)
         rc = add(holds, turn, effect.key, effect.value, true);
-    if (holds->count == before || pl_lock_record_read(effect.key, effect.value, &last) != 0)
+    if (holds->held.count == before || pl_lock_record_read(effect.key, effect.value, &last) != 0)
         return rc;
     if (rc == 0)
         rc = turn->writer.append(&turn->writer, last.partition, change,
                                  grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK);
-    while (rc != 0 && holds->count > before)
-        release(holds, &holds->buckets[bucket_of(last.attempt)], 0);
+    while (rc != 0 && holds->held.count > before)
+        release(holds, hold_at(holds->held.newest), 0);
     return rc;
 }
 
@@ -165,14 +163,15 @@ int pl_holds_reserve(struct pl_holds *holds, const struct pl_leader_turn *turn, 
 bool pl_holds_copy_intents(const struct pl_holds *holds, struct pl_lock_id attempt, uint16_t partition,
                            struct pl_lock_id prepare, struct pl_buf *intents)
 {
-    const struct pl_hold *hold = holds->buckets[bucket_of(attempt)];
+    PL_HASH_TABLE_EACH_WITH (at, &holds->held, hash_of(attempt)) {
+        const struct pl_hold *hold = hold_at(at);
 
-    while (hold != NULL && (hold->partition != partition || !pl_lock_id_equal(hold->prepare, prepare)))
-        hold = hold->next;
-    if (hold == NULL)
-        return false;
-    pl_buf_append(intents, hold->intents, hold->intents_len);
-    return true;
+        if (hold->partition == partition && pl_lock_id_equal(hold->prepare, prepare)) {
+            pl_buf_append(intents, hold->intents, hold->intents_len);
+            return true;
+        }
+    }
+    return false;
 }
 
 void pl_holds_release_unstored(struct pl_holds *holds, const struct pl_leader_turn *turn,
@@ -180,28 +179,23 @@ void pl_holds_release_unstored(struct pl_holds *holds, const struct pl_leader_tu
 {
     uint64_t batch = turn->newest_batch(turn);
 
-    for (struct pl_hold **at = &holds->buckets[bucket_of(attempt)]; *at != NULL;)
-        if (!(*at)->is_stored && pl_lock_id_equal((*at)->attempt, attempt))
-            release(holds, at, batch);
-        else
-            at = &(*at)->next;
+    PL_HASH_TABLE_EACH_WITH (at, &holds->held, hash_of(attempt))
+        if (!hold_at(at)->is_stored && pl_lock_id_equal(hold_at(at)->attempt, attempt))
+            release(holds, hold_at(at), batch);
 }
 
 void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch)
 {
-    for (size_t i = 0; i < PL_HOLD_BUCKETS && holds->count > 0; i++)
-        for (struct pl_hold **at = &holds->buckets[i]; *at != NULL;)
-            if ((*at)->partition == partition)
-                release(holds, at, batch);
-            else
-                at = &(*at)->next;
+    PL_HASH_TABLE_EACH (at, &holds->held)
+        if (hold_at(at)->partition == partition)
+            release(holds, hold_at(at), batch);
 }
 
 void pl_holds_clear(struct pl_holds *holds)
 {
-    for (size_t i = 0; i < PL_HOLD_BUCKETS && holds->count > 0; i++)
-        while (holds->buckets[i] != NULL)
-            release(holds, &holds->buckets[i], 0);
+    PL_HASH_TABLE_EACH (at, &holds->held)
+        release(holds, hold_at(at), 0);
+    pl_hash_table_deinit(&holds->held);
     free_released(holds, UINT64_MAX);
 }
 
@@ -261,26 +255,26 @@ static int delete_record(struct pl_leader_turn *turn, uint16_t partition, struct
 }
 
 /* False: the hold stays. */
-static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_hold **at,
+static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_hold *hold,
                     const struct pl_resolution *resolution)
 {
     uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
-    struct pl_bytes key = pl_lock_record_key(bytes, PL_KIND_LOCK, (*at)->partition, (*at)->prepare);
+    struct pl_bytes key = pl_lock_record_key(bytes, PL_KIND_LOCK, hold->partition, hold->prepare);
     bool is_complete = true;
     int rc = 0;
 
     if (resolution->commits &&
-        !PL_PEER_KEEPS((*at)->is_stored && pl_writer_owns(&turn->writer, (*at)->partition))) {
+        !PL_PEER_KEEPS(hold->is_stored && pl_writer_owns(&turn->writer, hold->partition))) {
         pl_log(turn->writer.evaluator->logger, PL_LOG_WARN, "left out a message",
-               "it commits a transaction that has no stored lock in partition %u", (*at)->partition);
+               "it commits a transaction that has no stored lock in partition %u", hold->partition);
         return false;
     }
-    if ((*at)->is_stored)
+    if (hold->is_stored)
         rc = resolution->commits ? write_intents(holds, turn, key, resolution->time_ms, &is_complete)
-                                 : delete_record(turn, (*at)->partition, key);
+                                 : delete_record(turn, hold->partition, key);
     if (rc != 0 || !is_complete)
         return false;
-    release(holds, at, turn->newest_batch(turn));
+    release(holds, hold, turn->newest_batch(turn));
     return true;
 }
 
@@ -344,13 +338,12 @@ void pl_holds_resolve(struct pl_holds *holds, struct pl_leader_turn *turn, uint1
     bool was_held = false;
 
     pl_outbox_begin(holds->outbox);
-    for (struct pl_hold **at = &holds->buckets[bucket_of(resolution->attempt)]; *at != NULL;) {
-        if (!is_meant(*at, resolution))
-            at = &(*at)->next;
-        else if (resolve(holds, turn, at, resolution))
-            was_held = true;
-        else
+    PL_HASH_TABLE_EACH_WITH (at, &holds->held, hash_of(resolution->attempt)) {
+        if (!is_meant(hold_at(at), resolution))
+            continue;
+        if (!resolve(holds, turn, hold_at(at), resolution))
             return;
+        was_held = true;
     }
     if (!resolution->commits)
         return;
@@ -381,10 +374,9 @@ static void inquire(struct pl_holds *holds, const struct pl_leader_turn *turn, s
 void pl_holds_step(struct pl_holds *holds, const struct pl_leader_turn *turn)
 {
     free_released(holds, turn->applied_batch);
-    if (holds->count == 0 || turn->now_ns < holds->inquire_ns)
+    if (holds->held.count == 0 || turn->now_ns < holds->inquire_ns)
         return;
     holds->inquire_ns = turn->now_ns + INQUIRE_MS * PL_MS_NS;
-    for (size_t i = 0; i < PL_HOLD_BUCKETS; i++)
-        for (struct pl_hold *hold = holds->buckets[i]; hold != NULL; hold = hold->next)
-            inquire(holds, turn, hold);
+    PL_HASH_TABLE_EACH (at, &holds->held)
+        inquire(holds, turn, hold_at(at));
 }

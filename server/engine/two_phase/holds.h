@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_TWO_PHASE_HOLDS_H
 #define PL_ENGINE_TWO_PHASE_HOLDS_H
 
+#include "base/hash_table.h"
 #include "engine/execute/lock_table.h"
 #include "engine/execute/transact.h"
 #include "engine/outbox/sender.h"
@@ -11,8 +12,6 @@
  * A participant's LOCK records in memory, from the prepare to the resolve. A *hold* is one record with its locks. Locks never
  * expire: the participant asks the coordinator about those that are old, or that others wait for. Only this folder uses this.
  */
-enum { PL_HOLD_BUCKETS = 1024 };
-
 struct pl_hold;
 
 /** Set the first four fields, and zero the rest. */
@@ -22,11 +21,10 @@ struct pl_holds {
     struct pl_outbox *outbox;
     struct pl_transact *transact;
 
-    uint32_t count;
-    bool has_changed; /* so waiters must look again. The participant clears it */
+    struct pl_hash_table held; /* by their attempts */
+    bool has_changed;          /* so waiters must look again. The participant clears it */
     uint64_t inquire_ns;
     struct pl_hold *released; /* readers still wait for these, until their batch is applied */
-    struct pl_hold *buckets[PL_HOLD_BUCKETS];
 };
 
 /** Add those that are applied in a partition. After a failure, drop the partition. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
@@ -52,7 +50,7 @@ void pl_holds_release_unstored(struct pl_holds *holds, const struct pl_leader_tu
 /** Forget a partition's. Readers go on when `batch` is applied. */
 void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch);
 
-/** Forget all, at once. */
+/** Forget all at once, and free their memory. */
 void pl_holds_clear(struct pl_holds *holds);
 
 /** True if the attempt has locks here from its second round, or else from its first. */

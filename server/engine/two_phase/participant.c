@@ -70,12 +70,12 @@ struct pl_participant_stats pl_participant_stats(const struct pl_participant *pa
     const struct pl_holds *holds = &participant->holds;
 
     return (struct pl_participant_stats){
-        .locks = holds->count,
+        .locks = (uint32_t)holds->held.count,
         .waiters = participant->waiter_count,
         .waits = participant->waits,
         .shared_adds = participant->shared_adds,
         .awaits_readers = participant->readers != NULL && participant->waiters != NULL,
-        .is_idle = holds->count == 0 && holds->released == NULL && participant->waiters == NULL &&
+        .is_idle = holds->held.count == 0 && holds->released == NULL && participant->waiters == NULL &&
                    participant->readers == NULL,
     };
 }

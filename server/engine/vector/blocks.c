@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/vector/blocks.h"
 
+#include "base/hash_table.h"
 #include "base/timed_wait.h"
 #include "engine/records/change.h"
 
@@ -11,7 +12,6 @@ enum {
     EVICTABLE_MS = 60 * 1000,
     UNUSED_MS = 10 * 60 * 1000,
     TICK_BLOCKS_MAX = 256,
-    FIRST_BUCKET_COUNT = 64,
     VERSION_COUNT = 512,
     BLOCK_OVERHEAD_BYTES = 32, /* malloc()'s, and its place in a range's list */
     RANGE_BYTES = 192,         /* with its bucket, and the list at its smallest */
@@ -20,7 +20,7 @@ enum {
 /* The blocks of one range, in the order of their keys. They never overlap. */
 struct range {
     char prefix[PL_KEY_PREFIX_BYTES];
-    struct range *next;          /* in its bucket */
+    struct pl_hash_entry link;
     struct range *older, *newer; /* by their last use */
     uint64_t used_ns;
     struct pl_vector_block **blocks;
@@ -35,8 +35,7 @@ struct pl_vector_blocks {
     atomic_uint generation;
 
     pthread_mutex_t lock; /* of everything below. Nobody reads the store while holding it */
-    struct range **buckets;
-    size_t bucket_count, range_count;
+    struct pl_hash_table ranges;
     struct range *oldest, *newest;
     /* These count the writes to ranges, by their hash. A block is kept only if there was none while it was read. */
     uint64_t versions[VERSION_COUNT];
@@ -119,14 +118,16 @@ static void add_block(struct pl_vector_blocks *blocks, struct range *range, stru
 
 /* ---- all ranges ------------------------------------------------------------------------------------- */
 
-/* The link that leads to the range of `key`, or the empty one at the end of its bucket. */
-static struct range **find_link(const struct pl_vector_blocks *blocks, const char *key)
+/* The range of `key`, or NULL. */
+static struct range *find_range(const struct pl_vector_blocks *blocks, const char *key)
 {
-    struct range **link = &blocks->buckets[hash_range(key) & (blocks->bucket_count - 1)];
+    PL_HASH_TABLE_EACH_WITH (at, &blocks->ranges, hash_range(key)) {
+        struct range *range = pl_container_of(at, struct range, link);
 
-    while (*link != NULL && memcmp((*link)->prefix, key, PL_KEY_PREFIX_BYTES) != 0)
-        link = &(*link)->next;
-    return link;
+        if (memcmp(range->prefix, key, PL_KEY_PREFIX_BYTES) == 0)
+            return range;
+    }
+    return NULL;
 }
 
 static void unlist(struct pl_vector_blocks *blocks, const struct range *range)
@@ -144,22 +145,6 @@ static void list_as_newest(struct pl_vector_blocks *blocks, struct range *range,
     blocks->newest = range;
 }
 
-/* Without memory the buckets only get longer. */
-static void grow_buckets(struct pl_vector_blocks *blocks)
-{
-    struct range **buckets = calloc(2 * blocks->bucket_count, sizeof *buckets);
-
-    if (buckets == NULL)
-        return;
-    free(blocks->buckets);
-    blocks->buckets = buckets;
-    blocks->bucket_count *= 2;
-    for (struct range *range = blocks->oldest; range != NULL; range = range->newer) {
-        range->next = NULL;
-        *find_link(blocks, range->prefix) = range;
-    }
-}
-
 /* NULL: no memory. */
 static struct range *add_range(struct pl_vector_blocks *blocks, const char *key, uint64_t now_ns)
 {
@@ -167,10 +152,8 @@ static struct range *add_range(struct pl_vector_blocks *blocks, const char *key,
 
     if (range == NULL)
         return NULL;
-    if (++blocks->range_count > blocks->bucket_count)
-        grow_buckets(blocks);
     memcpy(range->prefix, key, PL_KEY_PREFIX_BYTES);
-    *find_link(blocks, key) = range;
+    pl_hash_table_add(&blocks->ranges, &range->link, hash_range(key));
     list_as_newest(blocks, range, now_ns);
     atomic_fetch_add(&blocks->bytes, RANGE_BYTES);
     return range;
@@ -185,9 +168,8 @@ static void evict_one(struct pl_vector_blocks *blocks)
         drop_block(blocks, range, range->count - 1);
         return;
     }
-    *find_link(blocks, range->prefix) = range->next;
+    pl_hash_table_remove(&blocks->ranges, &range->link);
     unlist(blocks, range);
-    blocks->range_count--;
     atomic_fetch_sub(&blocks->bytes, RANGE_BYTES);
     free(range->blocks);
     free(range);
@@ -210,17 +192,11 @@ static bool fits(const struct pl_vector_blocks *blocks, uint64_t more_bytes)
 struct pl_vector_blocks *pl_vector_blocks_new(uint64_t bytes_max, const atomic_uint *shard_count)
 {
     struct pl_vector_blocks *blocks = calloc(1, sizeof *blocks);
-    struct range **buckets = calloc(FIRST_BUCKET_COUNT, sizeof *buckets);
 
-    if (blocks == NULL || buckets == NULL) {
-        free(blocks);
-        free(buckets);
+    if (blocks == NULL)
         return NULL;
-    }
     blocks->bytes_max = bytes_max;
     blocks->shard_count = shard_count;
-    blocks->buckets = buckets;
-    blocks->bucket_count = FIRST_BUCKET_COUNT;
     pthread_mutex_init(&blocks->lock, NULL);
     return blocks;
 }
@@ -231,7 +207,7 @@ void pl_vector_blocks_free(struct pl_vector_blocks *blocks)
         return;
     pl_vector_blocks_reset(blocks);
     pthread_mutex_destroy(&blocks->lock);
-    free(blocks->buckets);
+    pl_hash_table_deinit(&blocks->ranges);
     free(blocks);
 }
 
@@ -250,7 +226,7 @@ static void invalidate_key(struct pl_vector_blocks *blocks, struct pl_bytes key)
 
     pthread_mutex_lock(&blocks->lock);
     blocks->versions[hash_range(key.data) % VERSION_COUNT]++;
-    range = *find_link(blocks, key.data);
+    range = find_range(blocks, key.data);
     position = range == NULL ? 0 : find_position(range, key);
     if (range != NULL && position < range->count && pl_bytes_compare(range->blocks[position]->from, key) <= 0)
         drop_block(blocks, range, position);
@@ -306,7 +282,7 @@ uint64_t pl_vector_blocks_bytes(const struct pl_vector_blocks *blocks)
 /* A new reference, or NULL. */
 static struct pl_vector_block *look_up(struct pl_vector_blocks *blocks, struct pl_bytes from, uint64_t now_ns)
 {
-    struct range *range = *find_link(blocks, from.data);
+    struct range *range = find_range(blocks, from.data);
     uint32_t position;
 
     if (range == NULL)
@@ -329,7 +305,7 @@ static void keep(struct pl_vector_blocks *blocks, struct pl_vector_block *block,
         evict_one(blocks);
     if (!fits(blocks, needed_bytes))
         return;
-    range = *find_link(blocks, block->from.data);
+    range = find_range(blocks, block->from.data);
     if (range == NULL)
         range = add_range(blocks, block->from.data, now_ns);
     if (range != NULL)

@@ -1,4 +1,5 @@
 pl_unit_test(bytes_test pl_base)
+pl_unit_test(hash_table_test pl_base)
 pl_unit_test(pace_test pl_base)
 pl_unit_test(prometheus_test pl_base)
 pl_unit_test(timed_wait_test pl_base Threads::Threads)

@@ -3,60 +3,9 @@
 
 #include <stdlib.h>
 
-enum { BUCKETS_MIN = 64, BUCKETS_PER_SLOT = 4 }; /* so that most writes find an empty bucket */
-
-/* ---- hash tables ---- */
-
-static struct pl_watch_slot **bucket_of(const struct pl_watch_table *table, uint64_t hash)
-{
-    return &table->buckets[hash & (table->bucket_count - 1)];
-}
-
-static struct pl_watch_slot *first_in(const struct pl_watch_table *table, uint64_t hash)
-{
-    return table->count == 0 ? NULL : *bucket_of(table, hash);
-}
-
-static void insert(struct pl_watch_table *table, struct pl_watch_slot *slot)
-{
-    slot->next = *bucket_of(table, slot->hash);
-    *bucket_of(table, slot->hash) = slot;
-    table->count++;
-}
-
-static void erase(struct pl_watch_table *table, const struct pl_watch_slot *slot)
-{
-    struct pl_watch_slot **at = bucket_of(table, slot->hash);
-
-    while (*at != slot)
-        at = &(*at)->next;
-    *at = slot->next;
-    table->count--;
-}
-
-static bool reserve(struct pl_watch_table *table)
-{
-    struct pl_watch_table larger = { .bucket_count =
-                                         table->bucket_count == 0 ? BUCKETS_MIN : 2 * table->bucket_count };
-
-    if (table->count * BUCKETS_PER_SLOT < table->bucket_count)
-        return true;
-    larger.buckets = calloc(larger.bucket_count, sizeof(struct pl_watch_slot *));
-    if (larger.buckets == NULL)
-        return false;
-    for (size_t i = 0; i < table->bucket_count; i++)
-        for (struct pl_watch_slot *slot = table->buckets[i], *next; slot != NULL; slot = next) {
-            next = slot->next;
-            insert(&larger, slot);
-        }
-    free(table->buckets);
-    *table = larger;
-    return true;
-}
-
 /* ---- watches ---- */
 
-static struct pl_read_watch *watch_of(struct pl_watch_slot *slot)
+static struct pl_read_watch *watch_of(struct pl_hash_entry *slot)
 {
     return pl_container_of(slot, struct pl_read_watch, slot);
 }
@@ -72,27 +21,26 @@ static struct pl_read_watch *find_or_add(struct pl_watches *watches, uint64_t ha
 {
     struct pl_read_watch *watch;
 
-    for (struct pl_watch_slot *slot = first_in(&watches->by_key, hash); slot != NULL; slot = slot->next)
+    PL_HASH_TABLE_EACH_WITH (slot, &watches->by_key, hash)
         if (watch_of(slot)->until_ms == until_ms && pl_bytes_equal(watch_of(slot)->read.whole, entry))
             return watch_of(slot);
-    watch = reserve(&watches->by_key) ? malloc(sizeof *watch + entry.len) : NULL;
+    watch = malloc(sizeof *watch + entry.len);
     if (watch == NULL)
         return NULL;
-    *watch = (struct pl_read_watch){
-        .slot.hash = hash, .id = ++watches->last_id, .until_ms = until_ms, .read.whole = pl_str("")
-    };
+    *watch =
+        (struct pl_read_watch){ .id = ++watches->last_id, .until_ms = until_ms, .read.whole = pl_str("") };
     entry.data = memcpy(watch->entry, entry.data, entry.len);
     watches->size_bytes += sizeof *watch + entry.len;
     (void)pl_read_set_take(&entry, &watch->read);
     pl_list_init(&watch->subscriptions);
     pl_list_init(&watch->changed);
-    insert(&watches->by_key, &watch->slot);
+    pl_hash_table_add(&watches->by_key, &watch->slot, hash);
     return watch;
 }
 
 struct pl_read_watch *pl_watches_find(const struct pl_watches *watches, uint64_t hash, uint64_t id)
 {
-    for (struct pl_watch_slot *slot = first_in(&watches->by_key, hash); slot != NULL; slot = slot->next)
+    PL_HASH_TABLE_EACH_WITH (slot, &watches->by_key, hash)
         if (watch_of(slot)->id == id)
             return watch_of(slot);
     return NULL;
@@ -111,17 +59,17 @@ static bool covers(const struct pl_read *read, struct pl_bytes key)
     return pl_bytes_compare(key, read->place.key) >= 0 && pl_bytes_compare(key, read->place.full) < 0;
 }
 
-static void mark_in_bucket(struct pl_watches *watches, uint64_t hash, struct pl_bytes key)
+static void mark_with_hash(struct pl_watches *watches, uint64_t hash, struct pl_bytes key)
 {
-    for (struct pl_watch_slot *slot = first_in(&watches->by_key, hash); slot != NULL; slot = slot->next)
-        if (slot->hash == hash && covers(&watch_of(slot)->read, key))
+    PL_HASH_TABLE_EACH_WITH (slot, &watches->by_key, hash)
+        if (covers(&watch_of(slot)->read, key))
             pl_watches_mark(watches, watch_of(slot));
 }
 
 void pl_watches_mark_key(struct pl_watches *watches, struct pl_bytes key)
 {
-    mark_in_bucket(watches, hash_of(key, true), key);
-    mark_in_bucket(watches, hash_of(key, false), key);
+    mark_with_hash(watches, hash_of(key, true), key);
+    mark_with_hash(watches, hash_of(key, false), key);
 }
 
 /* ---- cohorts ---- */
@@ -149,7 +97,7 @@ static void unsubscribe(struct pl_watches *watches, struct pl_subscription *subs
     if (!pl_list_is_empty(&watch->subscriptions))
         return;
     pl_list_remove(&watch->changed);
-    erase(&watches->by_key, &watch->slot);
+    pl_hash_table_remove(&watches->by_key, &watch->slot);
     watches->size_bytes -= sizeof *watch + watch->read.whole.len;
     free(watch);
 }
@@ -179,15 +127,13 @@ struct pl_cohort *pl_watches_add_cohort(struct pl_watches *watches, struct pl_di
 
     for (struct pl_bytes rest = reads; pl_read_set_take(&rest, &read);)
         count++;
-    cohort = reserve(&watches->by_signature)
-                 ? malloc(sizeof *cohort + count * sizeof cohort->subscriptions[0])
-                 : NULL;
+    cohort = malloc(sizeof *cohort + count * sizeof cohort->subscriptions[0]);
     if (cohort == NULL)
         return NULL;
-    *cohort = (struct pl_cohort){ .slot.hash = signature.low, .signature = signature };
+    *cohort = (struct pl_cohort){ .signature = signature };
     pl_list_init(&cohort->calls);
     pl_list_append(&watches->cohorts, &cohort->link);
-    insert(&watches->by_signature, &cohort->slot);
+    pl_hash_table_add(&watches->by_signature, &cohort->slot, signature.low);
     if (subscribe_all(watches, cohort, reads, until_ms))
         return cohort;
     pl_watches_remove_cohort(watches, cohort);
@@ -199,14 +145,13 @@ void pl_watches_remove_cohort(struct pl_watches *watches, struct pl_cohort *coho
     for (uint32_t i = 0; i < cohort->subscription_count; i++)
         unsubscribe(watches, &cohort->subscriptions[i]);
     pl_list_remove(&cohort->link);
-    erase(&watches->by_signature, &cohort->slot);
+    pl_hash_table_remove(&watches->by_signature, &cohort->slot);
     free(cohort);
 }
 
 struct pl_cohort *pl_watches_find_cohort(const struct pl_watches *watches, struct pl_digest signature)
 {
-    for (struct pl_watch_slot *slot = first_in(&watches->by_signature, signature.low); slot != NULL;
-         slot = slot->next) {
+    PL_HASH_TABLE_EACH_WITH (slot, &watches->by_signature, signature.low) {
         struct pl_cohort *cohort = pl_container_of(slot, struct pl_cohort, slot);
 
         if (cohort->signature.low == signature.low && cohort->signature.high == signature.high)
@@ -227,6 +172,6 @@ void pl_watches_deinit(struct pl_watches *watches)
     PL_LIST_EACH (at, &watches->cohorts) {
         pl_watches_remove_cohort(watches, pl_container_of(at, struct pl_cohort, link));
     }
-    free(watches->by_key.buckets);
-    free(watches->by_signature.buckets);
+    pl_hash_table_deinit(&watches->by_key);
+    pl_hash_table_deinit(&watches->by_signature);
 }

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SHARD_WATCHES_H
 #define PL_ENGINE_SHARD_WATCHES_H
 
+#include "base/hash_table.h"
 #include "base/list.h"
 #include "engine/execute/read_set.h"
 
@@ -11,13 +12,8 @@
  * A *watch* is one condition: an item or a range still has a certain digest, or a time has not come. A *cohort* has the calls with
  * the same procedure, arguments and watches. All cohorts with the same condition share its watch, so it is checked once for all.
  */
-struct pl_watch_slot {
-    struct pl_watch_slot *next;
-    uint64_t hash;
-};
-
 struct pl_read_watch {
-    struct pl_watch_slot slot;
+    struct pl_hash_entry slot;
     uint64_t id;
     struct pl_list subscriptions; /* never empty */
     struct pl_list changed;       /* in that list of the index, or in none */
@@ -36,7 +32,7 @@ struct pl_subscription {
 };
 
 struct pl_cohort {
-    struct pl_watch_slot slot;
+    struct pl_hash_entry slot;
     struct pl_digest signature;
     struct pl_list link;         /* among all */
     struct pl_list calls;        /* struct pl_wait, oldest first */
@@ -52,10 +48,7 @@ struct pl_watches {
     size_t size_bytes;
 
     /* Private. */
-    struct pl_watch_table {
-        struct pl_watch_slot **buckets;
-        size_t bucket_count, count;
-    } by_key, by_signature;
+    struct pl_hash_table by_key, by_signature;
     uint64_t last_id;
 };
 
