@@ -94,6 +94,23 @@ return setmetatable({ table = "Closed", partition_key = "Id:N" }, { __index = ru
     late = { 'PUT Seats {"Show":"s","Id":1,"Seat":7}' },
     reads = { { "SCAN Seats/BySeat", '"count":1,' }, { 'PUT Seats {"Show":"s","Id":2,"Seat":7}', "^ERR Write" } },
   },
+  {
+    since = "0.7.0",
+    modules = { -- 0.7.0 is the last release that knows the fields `edition` and `atomic`.
+      ["people.lua"] = [[return { table = "People", partition_key = "Id:N", edition = 2027, stream = "keys_only",
+  indexes = { ByMail = { partition_key = "Mail:S", unique = true }, ByBio = { text = { "Bio" }, language = "english" } },
+  triggers = { greet = { atomic = true, run = function(records, db)
+    for _, record in ipairs(records) do db:update("Greetings", record.keys, "ADD Times 1") end
+  end } } }]],
+      ["greetings.lua"] = 'return { table = "Greetings", partition_key = "Id:N" }',
+    },
+    early = { 'PUT People {"Id":1,"Mail":"ann@example.org","Bio":"runs"}' },
+    late = { 'PUT People {"Id":2,"Mail":"bob@example.org","Bio":"swims"}', { "COUNT Greetings", '"count":2,' } },
+    reads = {
+      { 'GET People/ByMail {"Mail":"bob@example.org"}', '"Id":2' }, { "SCAN Greetings FILTER Times = 1", '"count":2,' },
+      { 'PUT People {"Id":3,"Mail":"ann@example.org"}', "^ERR Write" }, { "SCAN People", '"count":2,' },
+    },
+  },
 }
 
 -- The token is still known, the trigger that waited goes on, and no record is handled twice.
