@@ -94,8 +94,8 @@ int pl_reason_vset(struct pl_reason *why, int rc, const char *format, va_list ar
         why->text[0] = '\0';
     else if ((size_t)written >= sizeof why->text)
         drop_cut_character(why->text, sizeof why->text - 1);
-    else if ((size_t)written + 1 < sizeof why->text)
-        why->text[written + 1] = '\0'; /* no details of an earlier refusal follow: see model/refusal.h */
+    why->details_bytes = 0;
+    why->is_from_rule = false;
     return rc;
 }
 

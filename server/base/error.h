@@ -93,6 +93,10 @@ enum { PL_REASON_MAX = 1024 };
 /** A sentence for the person whose input was wrong, cut at a whole UTF-8 character when too long. */
 struct pl_reason {
     char text[PL_REASON_MAX];
+
+    /* These count only while there is a sentence, and a new one resets them. */
+    uint16_t details_bytes; /* at the end of `text`, of a refusal with a code (model/refusal.h) */
+    bool is_from_rule;      /* a rule for Lua code has raised the error (engine/script/diagnostics/rules.h) */
 };
 
 /** Write the sentence and return `rc`, so that a parser can `return pl_reason_set(...)`. `why` may be NULL. */

@@ -1,32 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/refusal.h"
 
-enum { HAS_DETAILS = 1, HEADER_BYTES = 4 }; /* the header begins with the zero that ends the message */
-
 bool pl_reason_details(const struct pl_reason *why, int rc, struct pl_item *out)
 {
-    size_t end = rc == PL_EREJECTED && why != NULL ? strlen(why->text) : 0;
-    uint16_t len;
-
-    if (end == 0 || end + HEADER_BYTES > sizeof why->text || why->text[end + 1] != HAS_DETAILS)
+    if (rc != PL_EREJECTED || why == NULL || why->text[0] == '\0' || why->details_bytes == 0)
         return false;
-    memcpy(&len, why->text + end + 2, sizeof len);
-    return end + HEADER_BYTES + len <= sizeof why->text &&
-           pl_item_check(pl_bytes(why->text + end + HEADER_BYTES, len), out) == 0;
+    return pl_item_check(pl_bytes(why->text + sizeof why->text - why->details_bytes, why->details_bytes),
+                         out) == 0;
 }
 
 void pl_reason_set_details(struct pl_reason *why, struct pl_bytes details)
 {
-    uint16_t len = (uint16_t)details.len;
-    char *end;
+    size_t start;
 
     if (why == NULL || details.len == 0 || details.len > PL_REFUSAL_BYTES_MAX)
         return;
-    end = why->text + pl_bytes_shortened(pl_str(why->text), sizeof why->text - HEADER_BYTES - len).len;
-    end[0] = '\0';
-    end[1] = HAS_DETAILS;
-    memcpy(end + 2, &len, sizeof len);
-    memcpy(end + HEADER_BYTES, details.data, len);
+    start = sizeof why->text - details.len;
+    why->text[pl_bytes_shortened(pl_str(why->text), start - 1).len] = '\0';
+    memcpy(why->text + start, details.data, details.len);
+    why->details_bytes = (uint16_t)details.len;
 }
 
 int pl_reason_copy(struct pl_reason *to, int rc, const struct pl_reason *from)

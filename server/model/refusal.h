@@ -5,12 +5,8 @@
 #include "model/item.h"
 
 /**
- * The details of a refusal with a code are an item: {"code":"taken","data":...}. A `struct pl_reason` keeps them after the
- * end of its text:
- *
- *     message ▸ 0 ▸ 1 ▸ length u16 ▸ item
- *
- * So whatever logs, stores or quotes the message cannot show them, and no text can pass for them. pl_reason_set() removes
+ * The details of a refusal with a code are an item: {"code":"taken","data":...}. A `struct pl_reason` keeps them apart from
+ * its message. So whatever logs, stores or quotes the message cannot show them, and no text can pass for them. pl_reason_set() removes
  * them. To pass them on, use pl_reason_copy() or assign the struct.
  */
 enum { PL_REFUSAL_BYTES_MAX = 1000 }; /* of the message and the encoded details together */

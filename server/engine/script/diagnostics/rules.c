@@ -11,7 +11,6 @@
 #include <xxhash.h>
 
 enum { EDITION = 2027, NAME_SHOWN_MAX = 100 };
-enum { ERROR_FLAG = 2 }; /* in the place where a refusal with details has 1 */
 
 static const char places_key; /* in the registry: the hashes of the places that have had a warning */
 static const char error_key;  /* in the registry: the last error that a rule has raised */
@@ -88,20 +87,13 @@ void pl_rules_note_error(lua_State *L)
 
 void pl_rules_flag_error(struct pl_reason *why)
 {
-    size_t len;
-
-    if (why == NULL)
-        return;
-    len = pl_bytes_shortened(pl_str(why->text), sizeof why->text - 2).len;
-    why->text[len] = '\0';
-    why->text[len + 1] = ERROR_FLAG;
+    if (why != NULL)
+        why->is_from_rule = true;
 }
 
 bool pl_rules_has_raised(const struct pl_reason *why)
 {
-    size_t len = why != NULL ? strlen(why->text) : 0;
-
-    return len > 0 && len + 1 < sizeof why->text && why->text[len + 1] == ERROR_FLAG;
+    return why != NULL && why->text[0] != '\0' && why->is_from_rule;
 }
 
 static uint64_t hash_of_place(const lua_Debug *line, const char *kind)

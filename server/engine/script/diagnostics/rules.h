@@ -45,10 +45,7 @@ int pl_rules_raise(lua_State *L, const char *before, const char *name, const cha
 /** For a message handler, with the error at index 1: set `has_raised` of the rules. A script may have caught it, and raised it again. */
 void pl_rules_note_error(lua_State *L);
 
-/**
- * Flag the message in `why` as the error of a rule, and ask for that flag. `why` may be NULL. Like the details of a refusal
- * (model/refusal.h), the flag follows the end of the text. So assigning the struct keeps it, and pl_reason_set() removes it.
- */
+/** Flag the message in `why` as the error of a rule, and ask for that flag. `why` may be NULL. pl_reason_set() removes it. */
 void pl_rules_flag_error(struct pl_reason *why);
 bool pl_rules_has_raised(const struct pl_reason *why);
 
