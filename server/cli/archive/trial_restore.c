@@ -13,7 +13,7 @@ static int check(const char *path, struct pl_reason *why)
     struct pl_buf report = { 0 };
     int rc = pl_directory_check(path, &report, why);
 
-    if (rc == 0 && !pl_bytes_has_prefix(pl_buf_view(&report), pl_str("{\"ok\":true")))
+    if (rc == 0 && report.len > 0)
         rc = pl_reason_set(why, PL_ECORRUPT, "the restored database has faults: %.*s", (int)report.len,
                            report.data);
     pl_buf_deinit(&report);

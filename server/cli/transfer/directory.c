@@ -5,6 +5,7 @@
 #include "cli/transfer/progress.h"
 #include "daemon/io_thread.h"
 #include "daemon/line/connection.h"
+#include "model/json/tree.h"
 #include "node/backup/offline_backup.h"
 
 #include <stdlib.h>
@@ -232,7 +233,7 @@ static void take_report(void *state, int rc, struct pl_bytes report)
     check->rc = rc != 0 ? rc : pl_buf_status(check->report);
 }
 
-int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason *why)
+static int read_report(const char *path, struct pl_buf *report, struct pl_reason *why)
 {
     struct pl_directory directory = { 0 };
     struct pl_attachment *attachment = NULL;
@@ -246,4 +247,15 @@ int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason
     pl_attachment_close(attachment);
     pl_node_close(directory.node);
     return rc != 0 ? rc : check.rc;
+}
+
+int pl_directory_check(const char *path, struct pl_buf *faults, struct pl_reason *why)
+{
+    int rc = read_report(path, faults, why);
+    cJSON *report = rc == 0 ? cJSON_ParseWithLength(faults->data, faults->len) : NULL;
+
+    if (cJSON_IsTrue(pl_json_get(report, "ok")))
+        pl_buf_clear(faults);
+    cJSON_Delete(report);
+    return rc;
 }

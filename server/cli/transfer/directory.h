@@ -30,7 +30,10 @@ bool pl_directory_may_lack_writes(const struct pl_directory *directory);
 /** NULL is allowed. */
 void pl_directory_close(struct pl_directory *directory);
 
-/** Open a directory, append what CHECK says of it to `report`, and close it. Its connection cannot take that verb. */
-int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason *why);
+/**
+ * Open a directory, run CHECK, which its connection cannot take, and close it. The empty buffer `faults` gets the report, unless the
+ * directory is sound.
+ */
+int pl_directory_check(const char *path, struct pl_buf *faults, struct pl_reason *why);
 
 #endif

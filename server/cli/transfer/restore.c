@@ -161,7 +161,7 @@ static int check_directory(const char *path, struct pl_reason *why)
     struct pl_buf report = { 0 };
     int rc = pl_directory_check(path, &report, why);
 
-    if (rc == 0 && !pl_bytes_has_prefix(pl_buf_view(&report), pl_str("{\"ok\":true")))
+    if (rc == 0 && report.len > 0)
         pl_progress_note("warning: the database had faults when it was backed up: %.*s", (int)report.len,
                          report.data);
     pl_buf_deinit(&report);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/line/line_authorize.h"
 
+#include "model/json/tree.h"
 #include "protocol/line/line_parser.h"
 
 static int require_server(struct pl_access *access)
@@ -66,17 +67,18 @@ int pl_line_authorize(struct pl_access *access, const struct pl_line *line, stru
 
 /* --- TABLES --- */
 
-/* A table's name needs no escaping in JSON. */
-static bool is_visible(struct pl_bytes row, const struct pl_access_key *key)
+/* PL_EDENIED, or PL_ENOMEM if the row cannot be read. */
+static int check_visible(struct pl_bytes line, const struct pl_access_key *key)
 {
-    static const char head[] = "ROW {\"table\":\"";
-    const char *name, *end;
+    size_t start = strlen("ROW ");
+    cJSON *row = line.len > start ? cJSON_ParseWithLength(line.data + start, line.len - start) : NULL;
+    const char *name = pl_json_get_text(row, "table", NULL);
+    int rc = name == NULL ? PL_ENOMEM : 0;
 
-    if (key == NULL || !pl_bytes_has_prefix(row, pl_str(head)))
-        return false;
-    name = row.data + sizeof head - 1;
-    end = memchr(name, '"', row.len - (sizeof head - 1));
-    return end != NULL && pl_key_may(key, PL_PERMISSION_DESCRIBE, pl_bytes(name, (size_t)(end - name)));
+    if (rc == 0 && (key == NULL || !pl_key_may(key, PL_PERMISSION_DESCRIBE, pl_str(name))))
+        rc = PL_EDENIED;
+    cJSON_Delete(row);
+    return rc;
 }
 
 void pl_line_filter_tables(struct pl_buf *reply, struct pl_bytes tag, const struct pl_access_key *key)
@@ -90,11 +92,14 @@ void pl_line_filter_tables(struct pl_buf *reply, struct pl_bytes tag, const stru
     while (rest.len > skipped && (end = memchr(rest.data + skipped, '\n', rest.len - skipped)) != NULL) {
         size_t len = (size_t)(end + 1 - rest.data);
         struct pl_bytes line = pl_bytes(rest.data + skipped, len - skipped);
+        int rc = pl_bytes_has_prefix(line, pl_str("ROW ")) ? check_visible(line, key) : 0;
 
-        if (pl_bytes_has_prefix(line, pl_str("END "))) {
+        if (rc == PL_ENOMEM) {
+            kept.failed = true;
+        } else if (pl_bytes_has_prefix(line, pl_str("END "))) {
             pl_buf_append(&kept, rest.data, skipped);
             pl_buf_append_format(&kept, "END {\"count\":%u}\n", count);
-        } else if (pl_bytes_has_prefix(line, pl_str("ERR ")) || is_visible(line, key)) {
+        } else if (rc == 0) {
             pl_buf_append(&kept, rest.data, len);
             count++;
         }
