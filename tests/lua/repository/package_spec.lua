@@ -90,6 +90,14 @@ describe("the Debian package #long", function()
     end
   end)
 
+  it("has hardened programs, which look for no library in the compiler's folder", function()
+    for _, path in ipairs { "old/usr/bin/perilune", "$(find old -name perilune.so)" } do
+      local said = run("readelf --wide --dynamic --dyn-syms " .. path)
+      for _, sign in ipairs { "BIND_NOW", "__stack_chk_fail", "__snprintf_chk" } do assert.matches(sign, said) end
+      assert.is_nil(said:match "%(R%a*PATH%)[^\n]*")
+    end
+  end)
+
   -- As into the image of the Containerfile.
   it("brings no build tools to a system that has nothing", function()
     if run "apt-cache madison libuv1" == "" then pending("apt has no lists of packages: apt-get update") end
