@@ -98,7 +98,8 @@ return setmetatable({ table = "Closed", partition_key = "Id:N" }, { __index = ru
     since = "0.7.0",
     modules = { -- 0.7.0 is the last release that knows the fields `edition` and `atomic`.
       ["people.lua"] = [[return { table = "People", partition_key = "Id:N", edition = 2027, stream = "keys_only",
-  indexes = { ByMail = { partition_key = "Mail:S", unique = true }, ByBio = { text = { "Bio" }, language = "english" } },
+  indexes = { ByMail = { partition_key = "Mail:S", unique = true },
+    ByBio = { text = { "Bio" }, language = "english" } },
   triggers = { greet = { atomic = true, run = function(records, db)
     for _, record in ipairs(records) do db:update("Greetings", record.keys, "ADD Times 1") end
   end } } }]],

@@ -28,7 +28,8 @@ describe("the choice of a store #direct", function()
   end
 
   it("is refused if it is an unknown word", function()
-    cluster.says(server.run("serve", "--data", folder .. "/n1", "--runs", "yes"), "expected keep|auto|on|off, found 'yes'")
+    cluster.says(server.run("serve", "--data", folder .. "/n1", "--runs", "yes"),
+      "expected keep|auto|on|off, found 'yes'")
   end)
 
   it("is LMDB even for a large store, until another node has runs #long", function()

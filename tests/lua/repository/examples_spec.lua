@@ -208,8 +208,9 @@ describe("./dev serve", function()
   -- A checkout whose program is built, so that cmake has nothing to do. The ports are free ones.
   before_each(function()
     set_up()
-    local said, code = server.execute(([[cp -r dev CMakePresets.json examples %s && cd %s && mkdir -p build/release tools notes &&
-      ln -s %s build/release/perilune && echo 'echo 4.4.0' >tools/cmake && chmod +x tools/cmake]])
+    local said, code = server.execute(([[cp -r dev CMakePresets.json examples %s && cd %s &&
+      mkdir -p build/release tools notes && ln -s %s build/release/perilune &&
+      echo 'echo 4.4.0' >tools/cmake && chmod +x tools/cmake]])
       :format(folder, folder, server.quote(server.program)))
     assert.are.equal(0, code, said)
     assert(lfs.mkdir(folder .. "/build/lua-" .. read "dev":match "\nlua_version=(%S+)")) -- so nothing is fetched
@@ -240,8 +241,8 @@ describe("./dev serve", function()
   end)
 
   it("stops at once and names what is missing, if its tools are old and it cannot fetch others", function()
-    local said, code = server.execute(([[cd %s && echo 'echo gcc 12.2.0' >tools/gcc && echo 'echo 3.25.1' >tools/cmake &&
-      chmod +x tools/gcc && PATH=$PWD/tools:/usr/bin:/bin ./dev serve]]):format(folder))
+    local said, code = server.execute(([[cd %s && echo 'echo gcc 12.2.0' >tools/gcc &&
+      echo 'echo 3.25.1' >tools/cmake && chmod +x tools/gcc && PATH=$PWD/tools:/usr/bin:/bin ./dev serve]]):format(folder))
     assert.matches("^dev: this needs GCC 16 and CMake 4.4 or newer%. [^\n]* micromamba[^\n]*\n$", said)
     assert.are.equal(1, code)
   end)
