@@ -17,6 +17,7 @@
 # RELEASE    sanitized   ./dev release            at its full size, with the sanitizers of `quick`
 #            optimized   ./dev release            at its full size, optimized
 #            none                                 neither of them
+#            By its times in tests/times.tsv, a slow test of `sanitized` moves to `optimized`, and to `shortened` for its quick size with sanitizers.
 # WEIGHT     the tenths of a core that the queue reserves for it
 # SECONDS    about how long it takes. The longest tests start first, by their times in tests/times.tsv, or else by this
 # DEADLINE   the seconds after which it has failed. Slower builds multiply them by PL_TIME_FACTOR

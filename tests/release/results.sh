@@ -3,19 +3,21 @@
 #
 # A step consists of checks: its tests, or its campaign. Each attempt at a step has a folder $results/STEP/NUMBER with these files:
 #
-#   about      the hash of the sources, and the name of their commit
+#   about      the name of the commit
+#   keys       the hash of each check's sources, from tests/source-keys
 #   times.tsv  a line for each finished check, as tests/progress.awk writes it. The fifth field is ok, failed, omitted or forgotten
 #   skips.log  a line "CHECK: REASON" for each skip
 #   output     what the attempt printed
 #
 # Lines are only ever added, so a run can be stopped at any moment.
-# shellcheck disable=SC2154 # ./run sets $results, $sources and $commit
+# shellcheck disable=SC2154 # ./run sets $results, $keys and $commit
 
 # begin_attempt STEP: sets $attempt.
 begin_attempt() {
   local earlier=("$results/$1"/*)
   printf -v attempt '%s/%s/%03d' "$results" "$1" $((${#earlier[@]} + 1))
-  mkdir -p "$attempt" && touch "$attempt"/{times.tsv,skips.log,output} && echo "$sources $commit" >"$attempt/about" || exit 2
+  mkdir -p "$attempt" && touch "$attempt"/{times.tsv,skips.log,output} && echo "$keys" >"$attempt/keys" &&
+    echo "$commit" >"$attempt/about" || exit 2
 }
 
 # record RESULT: notes it for the checks on standard input.
@@ -27,29 +29,34 @@ unlisted_skips() {
   grep -hvEf <(grep '^[^#]' tests/allowed-skips) "$@"
 }
 
-# history_of STEP: prints "CHECK RESULT SOURCES COMMIT ATTEMPT", oldest first. A skip is a failure until tests/allowed-skips lists it.
+# history_of STEP: prints "CHECK RESULT KEY COMMIT ATTEMPT", oldest first. A skip is a failure until tests/allowed-skips lists it.
 history_of() {
   local about folder
   for about in "$results/$1"/*/about; do
     folder=${about%/about}
     { cut -f 1,5 "$folder/times.tsv" && unlisted_skips "$folder/skips.log" | sed 's/: .*/ failed/'; } |
-      awk -v rest="$(<"$about") $folder" '{ sub(/@.*/, "", $1); print $1, $2, rest }'
+      awk -v rest="$(<"$about") $folder" 'NR == FNR { key[$1] = $2; next }
+        { sub(/@.*/, "", $1); print $1, $2, key[$1 in key ? $1 : "*"], rest }' "$folder/keys" -
   done
 }
 
 # states_of STEP: prints "CHECK STATE COMMIT ATTEMPT FAILED_AT" for the checks on standard input. FAILED_AT is the commit of the latest failure.
-# STATE is ok, omitted, waiting, changed (it has failed, but with other sources) or failed (with these sources, so it must not run again).
+# STATE is ok, omitted, waiting (it has no result for its sources), changed (it has failed, but with other sources) or failed (with these
+# sources, so it must not run again).
 states_of() {
-  awk -v sources="$sources" '
-    FILENAME != "-" {
+  awk 'FILENAME == ARGV[1] { key[$1] = $2; next }
+    FILENAME == ARGV[2] {
       if ($1 in is_final) next
-      state[$1] = $2 == "forgotten" ? "waiting" : $2 == "failed" && $3 != sources ? "changed" : $2
-      place[$1] = $2 == "forgotten" ? "- -" : $4 " " $5
+      is_current = $3 == key[$1 in key ? $1 : "*"]
       if ($2 == "failed") failed_at[$1] = $4
+      else if (!is_current && state[$1] != "changed") next
+      state[$1] = $2 == "failed" ? (is_current ? "failed" : "changed") : is_current && $2 != "forgotten" ? $2 : "waiting"
+      place[$1] = state[$1] == "waiting" ? "- -" : $4 " " $5
       if (state[$1] == "failed") is_final[$1]
       next
     }
-    { print $1, ($1 in state ? state[$1] " " place[$1] : "waiting - -"), ($1 in failed_at ? failed_at[$1] : "-") }' <(history_of "$1") -
+    { print $1, (state[$1] != "" ? state[$1] " " place[$1] : "waiting - -"), ($1 in failed_at ? failed_at[$1] : "-") }' \
+    <(echo "$keys") <(history_of "$1") -
 }
 
 # --- the table ----------------------------------------------------------------------------------------------------

@@ -45,7 +45,7 @@ planted    1  sample    60
 search     1  search    0  seeds 10
 once       1  campaign  0  once
 ]]
-  local GROUPS = { a = "sanitized", b = "sanitized upgrades", c = "optimized", bug = "planted" }
+  local GROUPS = { a = "sanitized", b = "sanitized upgrades quick", c = "optimized", bug = "planted" }
   -- Whatever runs notes its name, and then does what the file does/NAME says.
   local CHECK = '#!/bin/sh\necho "$1" >>build/ran\n[ ! -f "does/$1" ] || . "./does/$1"\n'
   local DEV = [[#!/bin/sh
@@ -57,7 +57,9 @@ esac
 ]]
   local folder
 
-  local function shell(line) return server.execute(("cd %s && unset PL_LOGS PL_SEED && %s"):format(folder, line)) end
+  local function shell(line)
+    return server.execute(("cd %s && unset PL_BUILD PL_LOGS PL_SEED && %s"):format(folder, line))
+  end
 
   local function write(path, text)
     shell(("mkdir -p $(dirname %s) && printf %%s %s >%s && chmod +x %s"):format(path, server.quote(text), path, path))
@@ -74,22 +76,25 @@ esac
   end
 
   local function register_tests(build)
-    local tests, listing = {}, {}
+    local tests, listing, scripts = {}, {}, {}
     for name, groups in pairs(GROUPS) do
       tests[#tests + 1] = ("add_test(%s@%s %s/check %s)\n"):format(name, build, folder, name)
         .. ('set_tests_properties(%s@%s PROPERTIES WORKING_DIRECTORY %s PROCESSORS 10 LABELS "%s")\n')
           :format(name, build, folder, groups:gsub("upgrades", "upgrades previous"):gsub(" ", ";"))
+      scripts[#scripts + 1] = ("%s\tlong\tlua/data/%s_spec.lua\n"):format(name, name)
       listing[#listing + 1] = ("%s\t10\t%s\n"):format(name, groups)
     end
     write(("build/%s/CTestTestfile.cmake"):format(build), table.concat(tests))
+    write(("build/%s/tests.tsv"):format(build), table.concat(scripts))
     write(("build/%s/groups.tsv"):format(build), table.concat(listing))
   end
 
   before_each(function()
     folder = server.new_folder()
-    server.execute("cp -r --parents tests/release tests/run tests/*.awk tests/sanitizers " .. folder)
+    server.execute("cp -r --parents tests/release tests/run tests/*.awk tests/sanitizers tests/source-keys " .. folder)
     for path, text in pairs {
       dev = DEV, check = CHECK, source = "", ["CMakeLists.txt"] = "project(perilune VERSION 1.0.0 LANGUAGES C)\n",
+      [".gitignore"] = "build\ndoes\n", ["tests/lua/data/a_spec.lua"] = "", ["tests/lua/data/b_spec.lua"] = "",
       ["tests/release/plan"] = PLAN, ["tests/release/seeds"] = "",
       ["tests/times.tsv"] = "a@sanitize\tfull\t9\t1\nb@sanitize\tfull\t1\t1\n",
       ["tests/allowed-skips"] = "^a@.*: no disk\n", ["tests/compatibility/build-release"] = "#!/bin/sh\necho $1\n",
@@ -145,7 +150,7 @@ esac
     assert.matches("\nsanitized +FAILED +1/2 ", said)
     change()
     ran, said, code = run "sanitized once"
-    assert.are.same({ "a once", 0 }, { ran, code })
+    assert.are.same({ "a b once", 0 }, { ran, code })
     assert.matches(("a failed at %s/here, and passed at %s"):format(first, name_of_head()), said)
   end)
 
@@ -156,6 +161,38 @@ esac
     assert.matches("does not list them:\n  b@sanitize: no tool.*\nsanitized +FAILED +0/2 ", said)
     write("tests/allowed-skips", "no tool\n")
     assert.matches("\nsanitized +FAILED +1/2 ", (select(2, run "--table")))
+  end)
+
+  it("counts a pass only for the sources that it was obtained with", function()
+    assert.are.equal("a b once", (run "sanitized once"))
+    write("tests/lua/data/b_spec.lua", "-- changed")
+    assert.matches("\nsanitized +unfinished +1/2 .*\nonce +not run ", (select(2, run "--table")))
+    assert.are.equal("b once", (run "sanitized once"))
+    write("tests/lua/data/a_spec.lua", "-- it reads b_spec.lua")
+    assert.are.equal("a", (run "sanitized"))
+    write("tests/lua/data/b_spec.lua", "-- changed again")
+    assert.are.equal("a b", (run "sanitized"))
+    write("untracked.c", "")
+    assert.are.equal("a b", (run "sanitized"))
+  end)
+
+  it("takes the passes of a tier, unless their size or their sources differ, or they have also failed", function()
+    write("tests/release/plan", "sanitized 1 group 0\nshortened 1 group 0\n")
+    shell "sed -i 's/quick/& shortened/' build/*/groups.tsv && sed -i 's/;quick/&;shortened/' build/sanitize/CTest*"
+    shell "sed -i 's/;quick//' build/release/CTest*"
+    write("tests/submitted-files", "#!/bin/sh\n")
+    local function run_tier() return select(2, shell "tests/run --ci") end
+    assert.are.equal(0, run_tier())
+    local ran, said = run "shortened"
+    assert.are.equal("", ran)
+    assert.matches("\nshortened +passed +1/1 [^\n]*/tier\n", said)
+    assert.are.equal("a b", (run "sanitized"))
+    change()
+    assert.are.equal("b", (run "shortened"))
+    change()
+    write("does/b", "rm does/b; exit 1")
+    assert.are.same({ 1, 0 }, { run_tier(), run_tier() })
+    assert.are.equal("b", (run "shortened"))
   end)
 
   it("tries an install or a build again without a change", function()
