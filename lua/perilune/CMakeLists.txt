@@ -1,5 +1,5 @@
 # require "perilune": one shared object that shows the world luaopen_perilune and nothing else.
-add_library(perilune_binding OBJECT database.c dead_letters.c injected.c live_read.c load.c module.c pipeline.c tables.c tail.c transaction.c)
+add_library(perilune_binding OBJECT database.c dead_letters.c injected.c live_read.c load.c module.c pipeline.c request.c tables.c tail.c transaction.c)
 target_link_libraries(perilune_binding PUBLIC pl_node_embed)
 
 add_library(perilune_lua MODULE)

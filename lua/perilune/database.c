@@ -5,6 +5,8 @@
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/library/bind_caller.h"
+#include "engine/script/library/bind_errand.h"
 #include "engine/script/library/bind_json.h"
 #include "engine/script/modules/inheritance.h"
 #include "injected.h"
@@ -26,8 +28,8 @@ struct handle {
 
 enum { PROGRAM_VALUE = PL_INJECTED_COUNT + 1 }; /* the last user value of a handle */
 
-/* In the registry: the handles that have settings, as weak keys. A later one has a higher number as its value. */
-static const char with_settings_key;
+/* In the registry: all handles, as weak keys. A later one has a higher number as its value. */
+static const char handles_key;
 
 /* `db` may be NULL. */
 static void refuse_inherited(lua_State *L, const struct pl_perilune *db)
@@ -249,11 +251,11 @@ static void connect_program(lua_State *L, struct handle *handle, struct pl_peril
 }
 
 /* The handle is on top of the stack. */
-static void register_settings(lua_State *L)
+static void register_handle(lua_State *L)
 {
     lua_Integer highest = 0;
 
-    lua_rawgetp(L, LUA_REGISTRYINDEX, &with_settings_key);
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &handles_key);
     for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1))
         if (lua_tointeger(L, -1) > highest)
             highest = lua_tointeger(L, -1);
@@ -269,7 +271,7 @@ int pl_database_setting(lua_State *L)
     lua_Integer highest = 0;
 
     name.data = luaL_checklstring(L, 1, &name.len);
-    lua_rawgetp(L, LUA_REGISTRYINDEX, &with_settings_key);
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &handles_key);
     for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
         const struct handle *handle = lua_touserdata(L, -2);
 
@@ -282,6 +284,26 @@ int pl_database_setting(lua_State *L)
     else
         lua_pushlstring(L, value.data, value.len);
     return 1;
+}
+
+/* The most recently opened database has the keys of providers, and the settings to fetch them. */
+static void check_token(lua_State *L, struct pl_errand *errand)
+{
+    int top = lua_gettop(L);
+    lua_Integer highest = 0;
+
+    lua_pushnil(L);
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &handles_key);
+    for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
+        if (((const struct handle *)lua_touserdata(L, -2))->db != NULL && lua_tointeger(L, -1) > highest) {
+            highest = lua_tointeger(L, -1);
+            lua_copy(L, -2, top + 1);
+        }
+    }
+    if (highest == 0)
+        luaL_error(L, "perilune.check_jwt needs an open database, which fetches the provider's keys");
+    pl_perilune_run_errand(pl_database_check(L, top + 1), errand);
+    lua_settop(L, top);
 }
 
 int pl_database_open(lua_State *L)
@@ -300,8 +322,7 @@ int pl_database_open(lua_State *L)
     log_field(L, 1, handle);
     luaL_checkstack(L, 4, NULL);
     connect_program(L, handle, &options);
-    if (options.settings.script_settings != NULL)
-        register_settings(L);
+    register_handle(L);
     options.logger = &handle->logger;
     options.script_logger = &handle->script_logger;
     rc = pl_perilune_open(&options, &handle->db, &why);
@@ -385,6 +406,16 @@ static int wait_for_change(lua_State *L)
 {
     return pl_db_wait(L, pl_perilune_transaction(check_open(L, 1)->db)) ? luaL_error(L, PL_WORDS_CALL_WAITS)
                                                                         : 0;
+}
+
+static int open_session(lua_State *L)
+{
+    struct handle *handle = check_open(L, 1);
+
+    if (handle->program.callbacks == NULL)
+        enter(L, handle);
+    return pl_caller_open_session(L, pl_perilune_tables(handle->db),
+                                  pl_clock_latest_wall_ms(&handle->program.clock));
 }
 
 static const struct pl_call_engine call_engine = { .begin = begin_call,
@@ -535,6 +566,8 @@ static const luaL_Reg methods[] = {
     { "pipeline", pl_database_pipeline },
     { "read", pl_database_read },
     { "subscribe", pl_database_subscribe },
+    { "open_session", open_session },
+    { "request", pl_database_request },
     { NULL, NULL },
 };
 
@@ -547,14 +580,17 @@ static const luaL_Reg metamethods[] = {
 
 void pl_database_register(lua_State *L)
 {
+    static const struct pl_errand_host errand_host = { .check = check_token };
+
     pl_call_engine_set(L, &call_engine);
+    pl_errand_host_set(L, &errand_host);
     pl_tail_register(L);
     lua_newtable(L);
     lua_newtable(L);
     lua_pushliteral(L, "k");
     lua_setfield(L, -2, "__mode");
     lua_setmetatable(L, -2);
-    lua_rawsetp(L, LUA_REGISTRYINDEX, &with_settings_key);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &handles_key);
     luaL_newmetatable(L, DATABASE_TYPE);
     luaL_setfuncs(L, metamethods, 0);
     luaL_newlib(L, methods);

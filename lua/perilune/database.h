@@ -40,6 +40,9 @@ int pl_database_read(lua_State *L);
 int pl_database_read_in_pipeline(lua_State *L);
 int pl_database_subscribe(lua_State *L);
 
+/** db:request, in request.c. */
+int pl_database_request(lua_State *L);
+
 /** db:load, in load.c. */
 int pl_database_load(lua_State *L);
 

@@ -5,6 +5,7 @@
 
 #include "engine/script/db/call.h"
 #include "engine/script/db/call_options.h"
+#include "engine/script/library/bind_caller.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
@@ -13,7 +14,7 @@
 #include <lauxlib.h>
 
 /* The arguments of both methods. A subscription's upvalues have the same numbers, with ARGS as an encoded item. */
-enum { DB = 1, NAME, ARGS, OPTIONS, SEEN = OPTIONS, WAIT_MS };
+enum { DB = 1, NAME, ARGS, OPTIONS, CALLER, SEEN = OPTIONS, WAIT_MS = CALLER + 1 };
 
 static void check_arguments(lua_State *L)
 {
@@ -21,6 +22,7 @@ static void check_arguments(lua_State *L)
     luaL_checktype(L, NAME, LUA_TSTRING);
     luaL_argexpected(L, lua_isnil(L, ARGS) || lua_istable(L, ARGS) || pl_item_view_test(L, ARGS) != NULL,
                      ARGS, "table");
+    pl_caller_take_option(L, OPTIONS);
 }
 
 static int take_args(lua_State *L, struct pl_call *call)
@@ -35,6 +37,8 @@ static int push_update(lua_State *L, struct pl_call *call, struct pl_bytes seen)
     struct pl_value result;
 
     pl_live_read_set_seen(call->op, seen);
+    if (rc == 0)
+        rc = pl_caller_name(L, CALLER, call);
     if (rc == 0)
         rc = pl_call_run(L, call);
     if (rc != 0)
@@ -65,7 +69,7 @@ static int return_refusal(lua_State *L)
     return 5;
 }
 
-/* The only option is on_failure = "RETURN". */
+/* Beside the caller, the only option is on_failure = "RETURN". */
 static bool has_on_failure(lua_State *L)
 {
     luaL_argexpected(L, lua_isnil(L, OPTIONS) || lua_istable(L, OPTIONS), OPTIONS, "table");
@@ -74,7 +78,7 @@ static bool has_on_failure(lua_State *L)
         if (strcmp(luaL_tolstring(L, -2, NULL), "on_failure") != 0 ||
             strcmp(luaL_tolstring(L, -2, NULL), "RETURN") != 0)
             luaL_error(L, "db:read takes only the option on_failure = \"RETURN\": to wait, use db:subscribe");
-    lua_settop(L, OPTIONS);
+    lua_settop(L, CALLER);
     return pl_options_have_on_failure(L, OPTIONS);
 }
 
@@ -146,15 +150,16 @@ static void unpack_options(lua_State *L)
 
     luaL_argexpected(L, lua_isnil(L, OPTIONS) || lua_istable(L, OPTIONS), OPTIONS, "table");
     pl_contents_inherit(L, OPTIONS, names);
-    lua_pushliteral(L, "");
     lua_pushinteger(L, 0);
-    lua_rotate(L, OPTIONS, -1);
+    lua_pushvalue(L, OPTIONS);
+    lua_pushliteral(L, "");
+    lua_replace(L, SEEN);
     for (lua_pushnil(L); lua_istable(L, TABLE) && lua_next(L, TABLE);) {
         const char *name = luaL_tolstring(L, -2, NULL);
         bool is_seen = strcmp(name, "from") == 0;
 
         if (!is_seen && strcmp(name, "wait_ms") != 0)
-            luaL_error(L, "there is no option '%s' here; there are: from wait_ms", name);
+            luaL_error(L, "there is no option '%s' here; there are: from wait_ms caller", name);
         lua_pop(L, 1);
         lua_replace(L, is_seen ? SEEN : WAIT_MS);
     }

@@ -115,6 +115,26 @@ function perilune.sha256(data) end
 ---@param data string|perilune.binary
 ---@return string
 function perilune.hmac_sha256(key, data) end
+---Compare two secrets, in a time that does not tell where they differ.
+---@param a string|perilune.binary
+---@param b string|perilune.binary
+---@return boolean
+function perilune.equal(a, b) end
+---An argon2id hash, to store for `check_password`.
+---@param password string
+---@return string
+function perilune.hash_password(password) end
+---Refuses with the code "wrong_password", also without a hash.
+---@param hash string|false|nil
+---@param password string
+---@return true
+function perilune.check_password(hash, password) end
+---Check the token of an OpenID provider. Refuses with the code "bad_token".
+---@param token string?
+---@param provider { issuer: string, audience: string, keys_url?: string }
+---@return string id  the issuer, "|" and the subject
+---@return table<string, any> claims
+function perilune.check_jwt(token, provider) end
 ---Lower-case hexadecimal digits.
 ---@param data string|perilune.binary
 ---@return string
@@ -491,7 +511,7 @@ function database:transact(items, options) end
 ---Call a procedure. A repeated token returns the first result, and writes nothing.
 ---@param name string
 ---@param args? perilune.item
----@param options? { token?: string, wait_ms?: integer, on_failure?: "RETURN"|"DUPLICATE" }  `wait_ms`: see `db:wait`
+---@param options? { token?: string, caller?: string, wait_ms?: integer, on_failure?: "RETURN"|"DUPLICATE" }
 ---@return any result  true if the procedure returned nothing; nil if it failed
 ---@return string? message
 ---@return string? code
@@ -502,7 +522,7 @@ function database:call(name, args, options) end
 ---Call a procedure that only reads. Modules do not have this method.
 ---@param name string
 ---@param args? perilune.item
----@param options? { on_failure?: "RETURN" }  without it, a failure other than a refusal is raised
+---@param options? { caller?: string, on_failure?: "RETURN" }  without the latter, only a refusal is not raised
 ---@return any result  nil if the procedure returned nothing, or failed
 ---@return string? message
 ---@return string? code
@@ -518,7 +538,7 @@ function database:read(name, args, options) end
 ---Follow the result of a procedure that only reads. The iterator raises errors. Modules do not have this method.
 ---@param name string
 ---@param args? perilune.item
----@param options? { from?: string, wait_ms?: integer }  a version that is known, and the longest wait for an update
+---@param options? { from?: string, wait_ms?: integer, caller?: string }  `from` is a version that is known
 ---@return fun(): perilune.live_update?
 function database:subscribe(name, args, options) end
 
@@ -526,6 +546,46 @@ function database:subscribe(name, args, options) end
 ---It returns instead if the caller does not wait any longer, or if `time` has passed.
 ---@param time? number|perilune.decimal|false  in seconds since 1970, like `perilune.now()`
 function database:wait(time) end
+
+---In a procedure: who is calling, or nil. A caller that a trusted client has named has no session.
+---@type { id: string, session: string? }
+database.caller = nil
+
+---Store a new session in the table that has `sessions = true`. A client does not have this method.
+---@param id string  what `db.caller.id` will be
+---@param seconds number
+---@return string token
+function database:open_session(id, seconds) end
+
+---@class perilune.route_request
+---@field method string
+---@field path string
+---@field params table<string, string>
+---@field query table<string, string>
+---@field headers table<string, string>  with names in lower case
+---@field body string
+---@field address string
+
+---@class perilune.route_response
+---@field status? integer  200 by default. From 400 on, nothing is written
+---@field headers? table<string, string|number|string[]>
+---@field body? string|perilune.binary
+---@field json? any
+
+---@alias perilune.route fun(db: perilune.database, request: perilune.route_request): perilune.route_response?, string?
+
+---@class perilune.test_request
+---@field method? string  "GET" by default
+---@field path string     with its query
+---@field headers? table<string, string>
+---@field body? string
+---@field address? string
+---@field caller? string
+
+---What the gateway would answer for a route. Only an embedded database has this method.
+---@param request perilune.test_request
+---@return { status: integer, headers: table<string, string|string[]>, body: string }
+function database:request(request) end
 
 ---Run Lua code as a procedure, in which `db` and `args` are local variables. Modules do not have this method.
 ---@param source string
@@ -623,6 +683,8 @@ function database:tail(table, options) end
 ---@class perilune.procedure_definition
 ---@field args? table<string, perilune.declared_type>
 ---@field result? perilune.declared_type
+---@field callers? "anyone"|"signed_in"  lets the gateway reach it
+---@field route? string                  such as "GET /users/:name". Then `run` is a perilune.route
 ---@field run perilune.procedure
 
 ---@class perilune.job_definition
@@ -658,7 +720,8 @@ function database:tail(table, options) end
 ---@field edition? 2027                has no effect
 ---@field table string
 ---@field attach? true                only adds functions to a table that is defined elsewhere
----@field partition_key? string       "Name:S", "Name:N" or "Name:B". Required without attach
+---@field sessions? boolean           the table holds sessions, and gets its keys and ttl from that
+---@field partition_key? string       "Name:S", "Name:N" or "Name:B". Required without attach or sessions
 ---@field sort_key? string
 ---@field ttl? string
 ---@field stream? "keys_only"|"new_image"|"old_image"|"new_and_old_images"|false

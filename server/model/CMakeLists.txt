@@ -16,12 +16,15 @@ add_library(pl_model STATIC
   global.c
   instance.c
   item.c
+  jwk.c
+  jwt.c
   key.c
   legacy.c
   limiters.c
   number.c
   numeral.c
   operation.c
+  password.c
   pending_gaps.c
   record.c
   recovery.c

@@ -144,6 +144,7 @@ static struct pl_workers_options workers_options(struct pl_host *host)
                                         .logger = node->options.logger,
                                         .script_log = node->script_log,
                                         .http = node->options.http,
+                                        .errands = node->errands,
                                         .run_lock = &host->run_lock,
                                         .reload_gate = &host->reload_gate,
                                         .relay = &node->relay };

@@ -97,6 +97,7 @@ struct pl_node {
     struct pl_text_keeper text_keeper;
     _Atomic(struct pl_space_meter *) space_meter; /* NULL: it was not started */
     struct pl_procedure_counts procedure_counts;
+    struct pl_errands *errands;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_uint backups;       /* under way */
     atomic_uint archive_calls; /* the same (node/archive/call.h) */

@@ -2,6 +2,7 @@
 #include "node/internal.h"
 #include "node/node_clock.h"
 #include "node/node_instance.h"
+#include "node/task/errands.h"
 
 #include "base/feature.h"
 #include "base/machine.h"
@@ -111,6 +112,12 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
 
     if (rc == 0)
         rc = open_script_settings(node, why);
+    if (rc == 0)
+        rc = pl_errands_new(&(struct pl_errands_options){ .settings = &options->settings,
+                                                          .http = options->http,
+                                                          .clock = options->clock,
+                                                          .log = node->script_log },
+                            &node->errands);
     if (rc == 0)
         rc = pl_host_new(node, PL_META_GROUP, &node->host, why);
     if (rc == 0)
@@ -277,6 +284,7 @@ void pl_node_close(struct pl_node *node)
     pl_placement_free(node->placement);
     pl_search_pool_deinit(&node->search_pool);
     pl_text_keeper_deinit(&node->text_keeper);
+    pl_errands_free(node->errands);
     pl_script_log_free(node->script_log);
     pl_script_settings_free(node->script_settings);
     pl_datadir_close(node->dir);

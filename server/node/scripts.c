@@ -54,6 +54,12 @@ static int describe_procedures(struct pl_scripts *scripts)
 
         pl_buf_append(&scripts->procedure_names, procedure->name, strlen(procedure->name) + 1);
         pl_json_add_text(json, "module", procedure->file);
+        if (procedure->callers != PL_CALLERS_TRUSTED)
+            pl_json_add_text(json, "callers", pl_callers_word(procedure->callers));
+        if (pl_routine_is_route(procedure))
+            pl_json_add_bytes(json, "route",
+                              pl_bytes(procedure->route.method.data,
+                                       procedure->route.method.len + 1 + procedure->route.path.len));
         if (procedure->args.all != NULL)
             pl_declared_types_describe(procedure->args, json, "args");
         if (pl_signature_is_detailed(procedure->signature)) {

@@ -87,6 +87,12 @@ end
 
 ---@param options table
 ---@return string
+function clauses.caller(options)
+  return clauses.optional("AS", options.caller and encode.text(options.caller, "caller"))
+end
+
+---@param options table
+---@return string
 function clauses.token(options)
   return clauses.optional("TOKEN", options.token and encode.text(options.token, "token"))
 end

@@ -1,4 +1,5 @@
 --- db:read and db:subscribe. Each poll is an ordinary read, so a subscription holds no connection between its updates.
+local clauses = require "perilune.client.clauses"
 local contents = require "perilune.client.contents"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
@@ -21,14 +22,15 @@ local TRANSIENT = {
   ProvisionedThroughputExceededException = true,
 }
 
-local subscribe_options = options.accepting "from wait_ms"
+local subscribe_options = options.accepting "from wait_ms caller"
 
 ---@param name string
 ---@param args table?
+---@param given table checked options
 ---@return string line up to the version
-local function begin_line(name, args)
+local function begin_line(name, args, given)
   local json = args ~= nil and " " .. encode.item(options.table(args, "args")) or ""
-  return "CALL " .. syntax.name(name, "procedure's name") .. json .. " SEEN "
+  return "CALL " .. syntax.name(name, "procedure's name") .. json .. clauses.caller(given) .. " SEEN "
 end
 
 ---@param answer perilune.reply
@@ -56,12 +58,15 @@ end
 ---@param given table?
 ---@return perilune.request
 function live_read.read(name, args, given)
-  for option, value in next, given == nil and {} or contents.inherit(options.table(given, "options"), "on_failure") do
-    if option ~= "on_failure" or value ~= "RETURN" then
+  given = given == nil and {} or contents.inherit(options.table(given, "options"), "on_failure caller")
+  for option, value in next, given do
+    if option == "caller" then
+      subscribe_options { caller = value }
+    elseif option ~= "on_failure" or value ~= "RETURN" then
       failure.misuse 'db:read takes only the option on_failure = "RETURN": to wait, use db:subscribe'
     end
   end
-  return { line = begin_line(name, args) .. '""', results = read_results }
+  return { line = begin_line(name, args, given) .. '""', results = read_results }
 end
 
 ---@class perilune.client.subscription
@@ -78,7 +83,7 @@ Subscription.__index = Subscription
 ---@return perilune.client.subscription
 function live_read.subscribe(name, args, given)
   given = subscribe_options(given)
-  return setmetatable({ line = begin_line(name, args), seen = encode.text(given.from or "", "version"),
+  return setmetatable({ line = begin_line(name, args, given), seen = encode.text(given.from or "", "version"),
     wait_ms = given.wait_ms or math.huge, due_ms = 0 }, Subscription)
 end
 

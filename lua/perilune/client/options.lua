@@ -94,7 +94,7 @@ local duration = integer(1, 600000)
 
 ---@type table<string, perilune.options.rule>
 local RULES = {
-  condition = text, args = anything, names = any_table, values = any_table, token = text,
+  condition = text, args = anything, names = any_table, values = any_table, token = text, caller = text,
   returns = one_of("NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"),
   on_failure = one_of("ALL_OLD", "ANY", "DUPLICATE", "RETURN"),
   capacity = of_type("table", "a table to add to"),

@@ -29,7 +29,7 @@ static const struct pl_operation *find_write(const struct pl_operation *call, co
 
 static struct pl_bytes key_of(const struct pl_operation *call)
 {
-    struct pl_bytes reads = call->plan.commit->reads;
+    struct pl_bytes reads = pl_commit_own_reads(call->plan.commit);
     struct pl_read read;
 
     for (uint32_t i = 0; i < READS_MAX && call->child_count > 0 && pl_read_set_take(&reads, &read); i++) {
@@ -38,10 +38,13 @@ static struct pl_bytes key_of(const struct pl_operation *call)
         if (write != NULL)
             return write->plan.pk;
     }
-    reads = call->plan.commit->reads;
+    reads = pl_commit_own_reads(call->plan.commit);
     if (pl_call_is_live(call) ? pl_live_read_find_anchor(call, &read) : pl_read_set_take(&reads, &read))
         return key_of_read(&read);
-    return call->child_count > 0 ? call->children[0].plan.pk : pl_str("");
+    if (call->child_count > 0)
+        return call->children[0].plan.pk;
+    reads = call->plan.commit->reads; /* at most its session */
+    return pl_read_set_take(&reads, &read) ? key_of_read(&read) : pl_str("");
 }
 
 bool pl_call_key_write(const struct pl_operation *call, struct pl_buf *reply)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/forward/key_predictor.h"
 
+#include "model/caller.h"
 #include "model/live_read.h"
 #include "model/number.h"
 
@@ -87,6 +88,8 @@ static void collect(struct arguments *arguments, struct pl_value value, uint64_t
 static void collect_arguments(const struct pl_operation *call, struct arguments *out)
 {
     out->count = out->visited = 0;
+    if (call->asked.caller != NULL) /* it has the path that no argument has */
+        collect(out, (struct pl_value){ .type = PL_TYPE_S, .payload = call->asked.caller->id }, 0, 0);
     collect(out, (struct pl_value){ .type = PL_TYPE_M, .payload = call->asked.item.bytes }, 0, 0);
 }
 

@@ -224,9 +224,19 @@ __attribute__((noinline)) static int conclude(struct pl_auth *auth, const struct
     return rc;
 }
 
+struct pl_bytes pl_auth_guarded_table(const struct pl_auth *auth, const struct pl_operation *op)
+{
+    const struct pl_tables *tables =
+        auth->key->is_limited && pl_operation_kind(op->name) == PL_OPERATION_WRITE
+            ? pl_loop_tables(auth->client->loop)
+            : NULL;
+
+    return tables != NULL && tables->sessions != NULL ? tables->sessions->name : pl_str("");
+}
+
 int pl_auth_authorize(struct pl_auth *auth, const struct pl_line *line, struct pl_operation *op)
 {
-    struct pl_access access = { .key = auth->key };
+    struct pl_access access = { .key = auth->key, .sessions = pl_auth_guarded_table(auth, op) };
     int rc = pl_line_authorize(&access, line, op);
 
     if (rc == 0 && pl_auth_is_plain(line, op) && op->asked.table_name.len <= sizeof auth->allowed[0].table) {

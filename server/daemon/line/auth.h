@@ -50,6 +50,9 @@ static inline bool pl_auth_is_plain(const struct pl_line *line, const struct pl_
            !op->asked.return_old_on_failure;
 }
 
+/** The name of the table that holds sessions, if `op` writes and the key is limited. Otherwise empty. */
+struct pl_bytes pl_auth_guarded_table(const struct pl_auth *auth, const struct pl_operation *op);
+
 /** True: pl_auth_authorize() has allowed the same before, and need not be asked. */
 static inline bool pl_auth_was_allowed(const struct pl_auth *auth, const struct pl_line *line,
                                        const struct pl_operation *op)
@@ -57,7 +60,8 @@ static inline bool pl_auth_was_allowed(const struct pl_auth *auth, const struct 
     struct pl_bytes table = op->asked.table_name;
 
     return pl_auth_is_plain(line, op) && table.len > 0 && auth->allowed[op->name].len == table.len &&
-           memcmp(auth->allowed[op->name].table, table.data, table.len) == 0;
+           memcmp(auth->allowed[op->name].table, table.data, table.len) == 0 &&
+           (op->name == PL_OP_GET || !pl_bytes_equal(table, pl_auth_guarded_table(auth, op)));
 }
 
 /**

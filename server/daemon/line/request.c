@@ -388,6 +388,17 @@ static int admit_eval(struct pl_request *request)
     return 0;
 }
 
+/* A spare records no features. If its leader is older, that refuses the call. */
+static int admit_caller(struct pl_request *request)
+{
+    struct pl_node *node = request->loop->options.node;
+
+    if (node == NULL || request->guest != NULL || (pl_node_features(node) & PL_FEATURE_RELEASE_8) != 0 ||
+        (request->loop->role != NULL && pl_node_standing(node).replica == 0))
+        return 0;
+    return pl_operation_refuse(&request->op, PL_ECLOSED, PL_FEATURE_NOT_ENABLED);
+}
+
 static bool run(struct pl_request *request)
 {
     if (!ends_at_once(request) && keep_line(request) != 0)
@@ -401,6 +412,8 @@ static bool run(struct pl_request *request)
     if (request->authenticated != NULL &&
         !pl_auth_was_allowed(request->authenticated, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
+        return true;
+    if (pl_caller_of(&request->op) != NULL && (request->op.reply.rc = admit_caller(request)) != 0)
         return true;
     if (pl_operation_is_eval(&request->op) && (request->op.reply.rc = admit_eval(request)) != 0)
         return true;

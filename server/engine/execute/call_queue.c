@@ -3,6 +3,7 @@
 
 #include "engine/execute/commit.h"
 #include "engine/execute/wait.h"
+#include "model/caller.h"
 
 static uint64_t bit_of(uint32_t flow)
 {
@@ -34,7 +35,10 @@ uint32_t pl_call_flow(const struct pl_operation *call)
 {
     const struct pl_wait *wait = woken_wait_of(call);
 
-    return wait != NULL ? PL_FLOWS_OF_KIND + wait->flow : pl_procedure_flow(call->asked.procedure);
+    if (wait != NULL)
+        return PL_FLOW_WOKEN * PL_FLOWS_OF_KIND + wait->flow;
+    return (pl_call_is_public(call) ? PL_FLOW_PUBLIC * PL_FLOWS_OF_KIND : 0) +
+           pl_procedure_flow(call->asked.procedure);
 }
 
 /* By a hash alone, one in 64 partition keys would share its flow with a crowd. */
@@ -77,10 +81,13 @@ uint32_t pl_call_queue_count_flows(const struct pl_call_queue *queue)
 
 uint32_t pl_call_queue_take_turn(struct pl_call_queue *queue)
 {
-    enum pl_flow_kind other = queue->last_kind == PL_FLOW_PLAIN ? PL_FLOW_WOKEN : PL_FLOW_PLAIN;
-    enum pl_flow_kind kind = queue->occupied[other] != 0 ? other : queue->last_kind;
-    uint32_t bit = find_bit(queue->occupied[kind], queue->next[kind]);
+    enum pl_flow_kind kind = queue->last_kind;
+    uint32_t bit;
 
+    do
+        kind = (kind + 1) % PL_FLOW_KINDS;
+    while (queue->occupied[kind] == 0);
+    bit = find_bit(queue->occupied[kind], queue->next[kind]);
     queue->last_kind = kind;
     queue->next[kind] = (bit + 1) % PL_FLOWS_OF_KIND;
     return kind * PL_FLOWS_OF_KIND + bit;

@@ -6,14 +6,15 @@
 
 /**
  * CALLs that wait to be run. They are divided into *flows*, which take turns. So a call does not wait behind all calls of a busier
- * procedure, and a viewer does not wait behind all viewers of another partition key. There are two kinds of flows:
+ * procedure, and a viewer does not wait behind all viewers of another partition key. There are three kinds of flows:
  *
  *     plain   by a hash of the procedure's name
  *     woken   by the procedure and the partition key that has woken the call (wait.h). Two share a flow only when all are in use
+ *     public  like plain, for the gateway's calls. So a flood of those leaves the others their share
  *
  * Zeroes are an empty queue. Its owner does the locking.
  */
-enum pl_flow_kind { PL_FLOW_PLAIN, PL_FLOW_WOKEN, PL_FLOW_KINDS };
+enum pl_flow_kind { PL_FLOW_PLAIN, PL_FLOW_WOKEN, PL_FLOW_PUBLIC, PL_FLOW_KINDS };
 enum {
     PL_FLOWS_OF_KIND = 64,
     PL_CALL_FLOWS = PL_FLOW_KINDS * PL_FLOWS_OF_KIND
@@ -37,13 +38,14 @@ void pl_call_queue_push(struct pl_call_queue *queue, struct pl_operation *call);
 
 static inline bool pl_call_queue_is_empty(const struct pl_call_queue *queue)
 {
-    return (queue->occupied[PL_FLOW_PLAIN] | queue->occupied[PL_FLOW_WOKEN]) == 0;
+    return (queue->occupied[PL_FLOW_PLAIN] | queue->occupied[PL_FLOW_WOKEN] |
+            queue->occupied[PL_FLOW_PUBLIC]) == 0;
 }
 
 /** The number of flows that have calls. */
 uint32_t pl_call_queue_count_flows(const struct pl_call_queue *queue);
 
-/** The next flow that has calls, whose turn is then over. The two kinds alternate. The queue must not be empty. */
+/** The next flow that has calls, whose turn is then over. The kinds take turns too. The queue must not be empty. */
 uint32_t pl_call_queue_take_turn(struct pl_call_queue *queue);
 
 /** Take the oldest call of a flow. NULL: it has none. */

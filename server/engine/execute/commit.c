@@ -82,3 +82,23 @@ int pl_commit_explain(const struct pl_operation *request, struct pl_call_site si
                          table.len > 0 ? table.data : "", table.len > 0 ? ": " : "",
                          pl_reason_text(request->reply.why, rc));
 }
+
+static const char *skip_site(const char *message)
+{
+    const char *end = strstr(message, ": "), *line = end;
+
+    while (line != NULL && line > message && line[-1] >= '0' && line[-1] <= '9')
+        line--;
+    return line != end && line > message && line[-1] == ':' ? end + 2 : message;
+}
+
+const char *pl_commit_skip_place(const char *message)
+{
+    const char *rest = skip_site(message), *end;
+
+    for (enum pl_operation_name name = 0; name < PL_OP_COUNT; name++)
+        if (action_of(name)[0] != '\0' && pl_bytes_has_prefix(pl_str(rest), pl_str(action_of(name))))
+            rest += strlen(action_of(name));
+    end = rest == message ? NULL : strstr(rest, ": ");
+    return end != NULL && pl_table_name_is_valid(pl_bytes(rest, (size_t)(end - rest))) ? end + 2 : rest;
+}

@@ -111,6 +111,9 @@ const struct pl_operation *pl_commit_find_refused(const struct pl_operation *op,
 int pl_commit_explain(const struct pl_operation *request, struct pl_call_site site, int rc,
                       struct pl_reason *why);
 
+/** The request's own message within one that pl_commit_explain() has written. */
+const char *pl_commit_skip_place(const char *message);
+
 /** Give `op` the message and details of the function's failure, and return that failure. */
 int pl_commit_report_failure(struct pl_operation *op, const struct pl_commit *commit);
 

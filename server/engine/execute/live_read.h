@@ -11,7 +11,7 @@
  */
 static inline bool pl_live_read_find_anchor(const struct pl_operation *call, struct pl_read *out)
 {
-    struct pl_bytes reads = call->plan.commit->reads;
+    struct pl_bytes reads = pl_commit_own_reads(call->plan.commit);
 
     for (struct pl_bytes rest = reads; pl_read_set_take(&rest, out);)
         if (out->is_range)

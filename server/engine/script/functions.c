@@ -6,6 +6,8 @@
 #include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/diagnostics/spelling.h"
+#include "engine/script/library/bind_route.h"
+#include "engine/script/library/run_context.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_contents.h"
@@ -38,6 +40,7 @@ struct call {
     int filter;                    /* its filter, or LUA_NOREF */
 
     struct pl_routine_call *routine;
+    const struct pl_route_pattern *route; /* NULL: the routine is none */
     struct pl_declared_types declared_args;
     const struct pl_signature *signature; /* NULL: the routine has none */
     struct pl_signature_check check;      /* for that signature */
@@ -114,9 +117,13 @@ static int run(struct call *call, lua_CFunction body)
     if (f->definition != NULL)
         return run_closure(call, body);
     f->loan->writer = call->writer;
-    rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
     if (call->routine != NULL)
+        pl_sandbox_swap_draws(pl_sandbox_state(f->sandbox), 0);
+    rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
+    if (call->routine != NULL) {
         call->routine->work = pl_sandbox_work(f->sandbox);
+        call->routine->draws = pl_sandbox_swap_draws(pl_sandbox_state(f->sandbox), 0);
+    }
     if (rc == PL_ESCRIPT)
         explain_failure(call);
     if (rc == PL_ESCRIPT && pl_sandbox_rules(f->sandbox)->has_raised)
@@ -134,6 +141,7 @@ static void push_function(lua_State *L, const struct call *call, int reference)
 
 static void push_db(lua_State *L, const struct call *call, struct pl_db *db)
 {
+    pl_rules_of_run(L)->db = db;
     if (call->functions->definition != NULL)
         pl_program_push_db(call->functions->definition->program, L);
     else
@@ -595,8 +603,8 @@ static void take_outcome(lua_State *L, struct call *call)
     else if (call->routine != NULL && !lua_isnil(L, 2))
         report_wrong_message(L, call, "the message of a refusal must be a string");
     else
-        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s returned false", push_position(L, call),
-                                 call->what);
+        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s" PL_WORDS_RETURNED_FALSE,
+                                 push_position(L, call), call->what);
 }
 
 /* A task that ignores the failure of its last request, or just returns it, fails at that request's line. */
@@ -736,6 +744,47 @@ static void watch_undeclared_reads(lua_State *L, const struct call *call)
         pl_spelling_watch_nested_arguments(L, &call->signature->args);
 }
 
+/* It is in the buffer that also receives the result. */
+static void take_encoded_response(lua_State *L, struct call *call)
+{
+    struct pl_routine_call *routine = call->routine;
+    struct pl_bytes encoded =
+        pl_bytes(lua_pushlstring(L, routine->buf->data, routine->buf->len), routine->buf->len);
+    struct pl_builder builder;
+
+    pl_buf_clear(routine->buf);
+    pl_builder_init(&builder, routine->buf, routine->arena);
+    pl_builder_binary(&builder, encoded);
+    call->rc = pl_builder_finish_value(&builder, &routine->result, call->why);
+}
+
+static int route_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+    struct pl_routine_call *routine = call->routine;
+    const char *problem;
+
+    lua_settop(L, 0);
+    push_function(L, call, call->function);
+    push_db(L, call, call->db);
+    if (!pl_route_push_request(L, call->route, &routine->request, call->db->callbacks->context->address)) {
+        routine->has_wrong_args = true;
+        call->rc = pl_reason_set(call->why, PL_EINVALID, "the path and the query must be UTF-8 text");
+        return 0;
+    }
+    lua_call(L, 2, 2);
+    if (!lua_toboolean(L, 1))
+        take_outcome(L, call);
+    if (call->rc != 0)
+        return 0;
+    problem = pl_route_take_response(L, 1, routine->buf);
+    if (problem != NULL)
+        nonsense(L, call, problem);
+    else if ((call->rc = pl_buf_status(routine->buf)) == 0)
+        take_encoded_response(L, call);
+    return 0;
+}
+
 static int routine_body(lua_State *L)
 {
     struct call *call = lua_touserdata(L, 1);
@@ -822,6 +871,10 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          .db = db,
                          .why = why };
 
+    if (pl_routine_is_route(routine)) {
+        call.route = &routine->route;
+        return run(&call, route_body);
+    }
     if (routine->signature != NULL)
         call.check =
             (struct pl_signature_check){ .procedure = routine->name, .arena = arguments->arena, .why = why };

@@ -73,16 +73,21 @@ struct pl_script_http {
     struct pl_reason error; /* of the function's latest request, with file and line; empty if it succeeded */
 };
 
+/** Ends the message of a function that has refused without one. */
+#define PL_WORDS_RETURNED_FALSE " returned false"
+
 /** The arguments and the result of a routine. */
 struct pl_routine_call {
     /* A procedure. */
     struct pl_item args;
-    struct pl_arena *arena;       /* scratch memory for building the result */
-    struct pl_buf *buf;           /* receives the result's bytes */
-    struct pl_run_budget *budget; /* may be NULL */
-    struct pl_value result;       /* out: `whole` is empty if it returned nothing */
-    uint64_t work;                /* out: what its Lua code has done, in the units of a budget */
-    bool has_wrong_args;          /* out: they do not have the declared types, so it has not run */
+    struct pl_route_request request; /* of a route, instead of `args` */
+    struct pl_arena *arena;          /* scratch memory for building the result */
+    struct pl_buf *buf;              /* receives the result's bytes */
+    struct pl_run_budget *budget;    /* may be NULL */
+    struct pl_value result;          /* out: `whole` is empty if it returned nothing */
+    uint64_t work;                   /* out: what its Lua code has done, in the units of a budget */
+    unsigned draws;                  /* out: a set of enum pl_sandbox_draw */
+    bool has_wrong_args;             /* out: they do not have the declared types, so it has not run */
 
     /* A job. */
     const struct pl_script_http *http;

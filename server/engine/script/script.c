@@ -129,6 +129,40 @@ static int run_module(struct pl_table_script *table, struct pl_reason *why)
     return 0;
 }
 
+/* The first route that `fits`, unless a later one beats it. */
+static const struct pl_routine *
+find_route(const struct pl_script *script,
+           bool (*fits)(const struct pl_route_pattern *route, const void *wanted), const void *wanted)
+{
+    const struct pl_routine *best = NULL;
+
+    for (uint32_t file = 0; file < script->file_count; file++) {
+        const struct pl_routines *routines = &script->tables[file].module.routines;
+
+        for (uint32_t i = 0; i < routines->count; i++)
+            if (pl_routine_is_route(&routines->all[i]) && fits(&routines->all[i].route, wanted) &&
+                (best == NULL || pl_route_beats(&routines->all[i].route, &best->route)))
+                best = &routines->all[i];
+    }
+    return best;
+}
+
+static bool is_equivalent(const struct pl_route_pattern *route, const void *other)
+{
+    return pl_route_is_equivalent(route, other);
+}
+
+static bool matches(const struct pl_route_pattern *route, const void *request)
+{
+    return pl_route_matches(route, request);
+}
+
+const struct pl_routine *pl_script_find_route(const struct pl_script *script,
+                                              const struct pl_route_request *request)
+{
+    return find_route(script, matches, request);
+}
+
 static int refuse_double(struct pl_table_script *file, struct pl_reason *why)
 {
     const struct pl_table *table = file->module.table;
@@ -145,6 +179,12 @@ static int refuse_double(struct pl_table_script *file, struct pl_reason *why)
         if (other != routine)
             return pl_reason_set(why, PL_ECONFIG, "%s:%u: %s.%s is already defined in %s", file->file->name,
                                  routine->line, pl_routine_field(routine->kind), routine->name, other->file);
+        other =
+            pl_routine_is_route(routine) ? find_route(file->script, is_equivalent, &routine->route) : routine;
+        if (other != routine)
+            return pl_reason_set(why, PL_ECONFIG,
+                                 "%s:%u: procedures.%s.route: %s in %s takes the same requests",
+                                 file->file->name, routine->line, routine->name, other->name, other->file);
     }
     return 0;
 }

@@ -143,6 +143,9 @@ const struct pl_routine *pl_script_routine(const struct pl_script *script, enum 
 /** The routine with this name, or NULL. */
 const struct pl_routine *pl_script_find_routine(const struct pl_script *script, enum pl_routine_kind kind,
                                                 struct pl_bytes name);
+/** The route that answers the request, or NULL. */
+const struct pl_routine *pl_script_find_route(const struct pl_script *script,
+                                              const struct pl_route_request *request);
 /** The hash of the routine's module, as pl_table_script_hash() has it. 0 if a program has defined the routine. */
 uint64_t pl_script_routine_hash(const struct pl_script *script, const struct pl_routine *routine);
 

@@ -229,6 +229,30 @@ static int check_takeover(struct pl_shard *shard, const struct pl_table_script *
     return rc;
 }
 
+/* 0.7.0 would not load such a module. */
+static pl_feature_set features_of_procedures(const struct pl_script *script)
+{
+    const struct pl_routine *procedure;
+
+    for (uint32_t i = 0; (procedure = pl_script_routine(script, PL_ROUTINE_PROCEDURE, i)) != NULL; i++)
+        if (procedure->callers != PL_CALLERS_TRUSTED)
+            return PL_FEATURE_RELEASE_8;
+    return 0;
+}
+
+/* A table whose module was removed counts too. */
+static int check_sessions(const struct pl_tables *tables, struct pl_reason *why)
+{
+    for (uint32_t i = 0; tables->sessions != NULL && i < tables->count; i++)
+        if (tables->tables[i]->holds_sessions && tables->tables[i] != tables->sessions)
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "both %.*s and %.*s would hold sessions: drop one, or define it without sessions",
+                (int)tables->tables[i]->name.len, tables->tables[i]->name.data,
+                (int)tables->sessions->name.len, tables->sessions->name.data);
+    return 0;
+}
+
 static int define_tables(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
                          struct pl_catalog *next, struct pl_buf *change, struct pl_reason *why)
 {
@@ -249,6 +273,9 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
         if (rc == 0 && !definition->is_attached)
             rc = check_takeover(shard, module, pl_tables_find(next->tables, definition->name), why);
     }
+    next->features |= features_of_procedures(script);
+    if (rc == 0)
+        rc = check_sessions(next->tables, why);
     if (rc == 0 && pl_shard_check_space(shard) == 0)
         rc = pl_upgrade_renew_terms(script, logger, pl_shard_catalog(shard)->next_id, next, change);
     return rc != 0 ? rc

@@ -9,8 +9,10 @@
 #include "node/embed/disk.h"
 #include "node/embed/given_clock.h"
 #include "node/embedded.h"
+#include "node/internal.h"
 #include "node/scripts.h"
 #include "node/stream_reader.h"
+#include "node/task/errands.h"
 #include "storage/disk/disk_fork.h"
 #include "storage/disk/disk_memory.h"
 
@@ -869,4 +871,17 @@ void pl_perilune_identity(struct pl_perilune *db, char out[PL_NODE_DATABASE_ID_L
 bool pl_perilune_setting(struct pl_perilune *db, struct pl_bytes name, struct pl_bytes *value)
 {
     return pl_node_script_setting(db->node, name, value);
+}
+
+const struct pl_tables *pl_perilune_tables(struct pl_perilune *db)
+{
+    const struct pl_db_callbacks *transaction = pl_perilune_transaction(db);
+
+    return transaction != NULL ? transaction->tables(transaction->state)
+                               : pl_router_tables(pl_attachment_router(db->attachment));
+}
+
+void pl_perilune_run_errand(struct pl_perilune *db, struct pl_errand *errand)
+{
+    pl_errands_run(db->node->errands, errand, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #define PL_NODE_EMBED_PERILUNE_H
 
 #include "engine/records/stream.h"
+#include "model/errand.h"
 #include "model/rows.h"
 #include "node/node.h"
 #include "node/procedure/runner.h"
@@ -169,6 +170,12 @@ void pl_perilune_stats(struct pl_perilune *db, struct pl_bytes table, struct pl_
 
 /** The identity that a server of this data directory would report. */
 void pl_perilune_identity(struct pl_perilune *db, char out[PL_NODE_DATABASE_ID_LEN + 1]);
+
+/** The newest tables, good until the next call. */
+const struct pl_tables *pl_perilune_tables(struct pl_perilune *db);
+
+/** Answer an errand of the program's own code (model/errand.h). */
+void pl_perilune_run_errand(struct pl_perilune *db, struct pl_errand *errand);
 
 /** A value from the file `script_settings`, valid until the database is closed. False if there is none. */
 bool pl_perilune_setting(struct pl_perilune *db, struct pl_bytes name, struct pl_bytes *value);

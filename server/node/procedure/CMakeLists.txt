@@ -1,5 +1,7 @@
 add_library(pl_node_procedure STATIC
   call.c
+  call_errands.c
+  callers.c
   fetch.c
   guesses.c
   live_read.c
@@ -12,6 +14,7 @@ add_library(pl_node_procedure STATIC
   read_ahead.c
   run_lock.c
   runner.c
+  shared_runs.c
   write_buffer.c
   write_chains.c)
 target_link_libraries(pl_node_procedure PUBLIC pl_engine_execute)

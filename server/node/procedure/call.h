@@ -5,7 +5,9 @@
 #include "engine/execute/wait.h"
 #include "engine/script/eval.h"
 #include "engine/script/script.h"
+#include "node/procedure/call_errands.h"
 #include "node/procedure/runner.h"
+#include "node/procedure/shared_runs.h"
 
 /**
  * One CALL of a procedure, or an EVAL. The client's own operation carries the commit, so no worker waits for the disk:
@@ -27,15 +29,27 @@ struct pl_procedure_call {
     bool
         needs_worker; /* its PL_ECONFLICT is no conflict: the shard could not run it directly, or has only fetched for it */
     bool has_only_read;  /* in its last run that conflicted */
+    bool has_begun;      /* its last run has found the procedure */
+    bool has_refused;    /* the procedure itself has, and not one of its writes */
+    bool awaits_errand;  /* its next PL_ECONFLICT brings the answer, and is no conflict */
     bool has_wrong_args; /* the caller's mistake, and not the procedure's */
     bool
         is_long; /* a limited run was too short for it (node/worker/limited_run.h), and it has not been woken since */
-    bool skips_run;       /* its deadline has passed, so it only goes to the shard for its reply */
-    bool was_slow;        /* its last run on a worker took longer than a limited one may */
-    uint64_t work;        /* of the Lua code in its last run (engine/script/sandbox/run_budget.h) */
-    uint64_t reloads;     /* as counted before its last run (engine/execute/wait.h) */
-    uint64_t deadline_ns; /* for the queue: a run does not begin after it */
+    bool skips_run;        /* its deadline has passed, so it only goes to the shard for its reply */
+    bool was_slow;         /* its last run on a worker took longer than a limited one may */
+    uint64_t work;         /* of the Lua code in its last run (engine/script/sandbox/run_budget.h) */
+    uint64_t reloads;      /* as counted before its last run (engine/execute/wait.h) */
+    uint64_t deadline_ns;  /* for the queue: a run does not begin after it */
+    struct pl_bytes route; /* the name of the one that has answered its request; empty: none has */
+    struct pl_call_errands errands;
 };
+
+/** What a thread keeps from one call to the next, beside its runner. Zeroes are ready. */
+struct pl_procedure_memory {
+    struct pl_buf scratch;
+    struct pl_shared_runs shared;
+};
+void pl_procedure_memory_deinit(struct pl_procedure_memory *memory);
 
 /** Check the request, and give it its state in its own arena. PL_EINVALID, PL_ENOMEM. */
 int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count);
@@ -68,11 +82,11 @@ static inline void pl_procedure_watch_client(struct pl_operation *op, bool (*has
 }
 
 /**
- * Run the procedure once. `script` may be NULL, and `scratch` is any buffer. With 0 the caller submits `op` to
+ * Run the procedure once. `script` may be NULL. With 0 the caller submits `op` to
  * the shard; the only error is PL_ENOMEM. Either way the caller then ends the runner's run.
  */
 int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
-                     struct pl_runner *runner, struct pl_buf *scratch);
+                     struct pl_runner *runner, struct pl_procedure_memory *memory);
 
 /** After a run: true if it has succeeded with a single read of applied data and no write, and its call does not wait. */
 bool pl_procedure_has_only_read_once(const struct pl_operation *op, const struct pl_runner *runner);

@@ -4,6 +4,7 @@
 #include "base/machine.h"
 #include "base/timed_wait.h"
 #include "engine/script/diagnostics/sentence.h"
+#include "model/caller.h"
 #include "model/refusal.h"
 #include "node/procedure/call.h"
 
@@ -62,6 +63,8 @@ static void warn_if_restless(const struct pl_operation *op, struct pl_runner *ru
         return;
     inputs = hash_after(hash_after(runner->options.wait->reloads, name), op->asked.item.bytes);
     inputs = hash_after(inputs, pl_buf_view(&runner->reads.entries));
+    if (op->asked.caller != NULL)
+        inputs = hash_after(inputs, op->asked.caller->id);
     recent = &runner->recent_results[inputs % PL_RECENT_RESULTS];
     recent->changes = recent->inputs == inputs && recent->version != version ? recent->changes + 1 : 0;
     recent->inputs = inputs;
@@ -122,11 +125,10 @@ static int set_update(struct pl_operation *op, struct pl_bytes version, const st
 }
 
 int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, struct pl_bytes result, int rc,
-                          struct pl_reason *why)
+                          char version[PL_LIVE_VERSION_BYTES_MAX + 1], struct pl_reason *why)
 {
     const struct pl_wait *wait = runner->options.wait;
     struct answer answer = { .is_refusal = rc == PL_EREJECTED, .encoded = result };
-    char version[PL_LIVE_VERSION_BYTES_MAX + 1];
     struct pl_item details;
     XXH128_hash_t hash;
 
@@ -140,8 +142,8 @@ int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, str
     hash = XXH3_128bits_withSeed(answer.encoded.data, answer.encoded.len,
                                  hash_after(answer.is_refusal, answer.message));
     /* Outside a ring the catalog version is 0, for which "%.0" prints nothing. */
-    snprintf(version, sizeof version, "%016" PRIx64 "%016" PRIx64 "%.0" PRIu64, hash.high64, hash.low64,
-             runner->executor->tables(runner->executor)->catalog_version);
+    snprintf(version, PL_LIVE_VERSION_BYTES_MAX + 1, "%016" PRIx64 "%016" PRIx64 "%.0" PRIu64, hash.high64,
+             hash.low64, runner->executor->tables(runner->executor)->catalog_version);
     warn_if_restless(op, runner, hash.low64);
     if (!pl_bytes_equal(pl_live_read_seen_hash(op), pl_bytes(version, PL_LIVE_HASH_DIGITS)))
         return set_update(op, pl_str(version), &answer, why);

@@ -20,10 +20,10 @@ bool pl_live_read_schedule(void *state, int64_t until_ms);
 /**
  * The procedure of the live read `op` has returned the encoded `result`, which is empty if it has returned nothing, or has refused
  * with `rc` and `why`. Give `op` its update and return 0, or make the run wait as db:wait() does. Call this before
- * pl_runner_outcome().
+ * pl_runner_outcome(). `version` gets that of the result, unless the run has failed.
  */
 int pl_live_read_conclude(struct pl_operation *op, struct pl_runner *runner, struct pl_bytes result, int rc,
-                          struct pl_reason *why);
+                          char version[PL_LIVE_VERSION_BYTES_MAX + 1], struct pl_reason *why);
 
 /*
  * Clients end a subscription at any error that is not transient. So a live read may get such an error only if its own code or

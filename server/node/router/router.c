@@ -7,6 +7,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/region_read.h"
 #include "engine/execute/remote_reads.h"
+#include "model/caller.h"
 #include "model/token_home.h"
 #include "node/router/gather.h"
 #include "node/router/internal.h"
@@ -541,6 +542,8 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
         return;
     if (op->name == PL_OP_CALL && op->plan.commit != NULL)
         pl_remote_reads_clear(op->plan.commit->remote);
+    if (op->name == PL_OP_CALL && op->reply.rc == 0)
+        op->reply.rc = pl_call_unseal_result(op);
     if (op->name == PL_OP_SEARCH)
         end_search(router, op);
     else if (op->plan.awaits_fill && op->reply.rc == 0)

@@ -2,9 +2,12 @@ pkg_check_modules(CURL REQUIRED libcurl)
 add_library(pl_node_task STATIC
   authorities.c
   bind_http.c
+  errands.c
   http_client.c
   job.c
   lambda.c
+  password_limits.c
+  providers.c
   task.c
   url.c
   wait_limit.c)

@@ -7,6 +7,7 @@
 #include "engine/script/diagnostics/sentence.h"
 #include "node/procedure/migrated.h"
 #include "node/task/bind_http.h"
+#include "node/task/errands.h"
 
 #include <stdio.h>
 
@@ -141,6 +142,14 @@ static bool is_cancelled(void *task)
     return pl_task_check(task) != 0;
 }
 
+static bool run_errand(struct pl_run_context *context, struct pl_errand *errand)
+{
+    struct pl_task *task = pl_container_of(context, struct pl_task, context);
+
+    pl_errands_run(task->options.errands, errand, is_cancelled, task);
+    return pl_task_check(task) == 0;
+}
+
 /* ---- runs ------------------------------------------------------------------------------------------- */
 
 void pl_task_init(struct pl_task *task, const struct pl_task_options *options)
@@ -159,7 +168,9 @@ void pl_task_init(struct pl_task *task, const struct pl_task_options *options)
                 .call_failed = offer_error,
                 .tables = newest_tables,
                 .state = task,
+                .context = &task->context,
                 .aborted = &task->aborted },
+        .context.run_errand = run_errand,
         .http = { .push = pl_bind_http_push, .state = task },
     };
 }

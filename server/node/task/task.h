@@ -3,6 +3,7 @@
 #define PL_NODE_TASK_TASK_H
 
 #include "base/settings.h"
+#include "engine/script/library/run_context.h"
 #include "engine/script/script.h"
 #include "node/procedure/executor.h"
 #include "node/task/http_client.h"
@@ -19,6 +20,7 @@ struct pl_task_options {
     const struct pl_engine_settings *settings;
     struct pl_executor *executor;
     const struct pl_http_sender *http; /* NULL: the network */
+    struct pl_errands *errands;
     struct pl_clock clock;
     uint64_t database_id; /* the same on all nodes of a cluster */
     /** 0 while the task may continue; PL_ENOTLEADER once this node is deposed; PL_ECLOSED during shutdown. */
@@ -37,6 +39,7 @@ struct pl_task {
     struct pl_http_client client;
     struct pl_db_callbacks db; /* these two make the function's arguments */
     struct pl_script_http http;
+    struct pl_run_context context;
     _Atomic int
         stop; /* enum pl_task_stop. Any thread may set it to abort a job, and resets it after the run */
 

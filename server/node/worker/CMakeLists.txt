@@ -1,4 +1,5 @@
 add_library(pl_node_worker STATIC
+  call_errand.c
   call_scheduler.c
   direct.c
   direct_executor.c

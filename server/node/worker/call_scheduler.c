@@ -61,7 +61,7 @@ static bool take_from_flow(struct pl_call_scheduler *scheduler, uint32_t length_
     kind = out->class % PL_FLOW_KINDS;
     out->flow = choose(&scheduler->flows[out->class], queue->occupied[kind]);
     out->call = pl_call_queue_pop(queue, kind * PL_FLOWS_OF_KIND + out->flow);
-    out->procedure = kind == PL_FLOW_PLAIN ? out->flow : pl_procedure_flow(out->call->asked.procedure);
+    out->procedure = kind != PL_FLOW_WOKEN ? out->flow : pl_procedure_flow(out->call->asked.procedure);
     return true;
 }
 

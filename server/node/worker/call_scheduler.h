@@ -11,7 +11,7 @@
  *                  ╰───────▸ an ordinary slot ◂────────────────────────╯
  *
  * The flows of a queue (engine/execute/call_queue.h) share the workers' time, and not the number of runs: the flow that has used
- * the least time goes next. One level higher, so do the *classes*, which are the plain and the woken flows of each queue. A run is
+ * the least time goes next. One level higher, so do the *classes*, which are the plain, the woken and the public flows of each queue. A run is
  * charged for at most PL_LIMITED_RUN_MS, and a flow saves nothing up while it is empty. So no call waits for ever.
  *
  * Calls with a reservation go before all others and get no budget, because other writers wait for them.

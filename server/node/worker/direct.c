@@ -2,6 +2,7 @@
 #include "node/worker/direct.h"
 
 #include "base/machine.h"
+#include "node/procedure/call.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/profile.h"
 #include "node/procedure/run_lock.h"
@@ -39,7 +40,7 @@ struct pl_direct {
     /* The shard's thread. */
     struct pl_direct_executor executor;
     struct pl_runner runner;
-    struct pl_buf scratch;
+    struct pl_procedure_memory memory;
 };
 
 static struct pl_profile *profile_of(struct pl_direct *direct, const struct pl_operation *op)
@@ -153,7 +154,7 @@ static int run_script(struct pl_direct *direct, struct pl_operation *op, struct 
     int rc;
 
     pl_eager_begin(&direct->executor.eager, view, &direct->runner.buffer, &op->arena);
-    rc = pl_procedure_run(op, script, NULL, &direct->runner, &direct->scratch);
+    rc = pl_procedure_run(op, script, NULL, &direct->runner, &direct->memory);
     direct->base.was_eager = rc == 0 && pl_eager_end(&direct->executor.eager, op);
     if (!direct->executor.budget.is_abandoned)
         pl_prefetch_end(&direct->executor.prefetch, &direct->runner.reads);
@@ -257,6 +258,6 @@ void pl_direct_free(struct pl_direct *direct)
         return;
     pl_runner_deinit(&direct->runner);
     pl_direct_executor_deinit(&direct->executor);
-    pl_buf_deinit(&direct->scratch);
+    pl_procedure_memory_deinit(&direct->memory);
     free(direct);
 }

@@ -6,8 +6,11 @@
 #include "engine/execute/claim_fill.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
+#include "node/procedure/callers.h"
 #include "node/procedure/live_read.h"
 #include "node/procedure/migrated.h"
+#include "node/task/errands.h"
+#include "node/worker/call_errand.h"
 #include "node/worker/call_scheduler.h"
 #include "node/worker/direct.h"
 #include "node/worker/extra_workers.h"
@@ -28,7 +31,7 @@ struct worker {
     struct pl_worker *base;
     struct pl_runner runner;
     struct pl_prefetch prefetch;
-    struct pl_buf scratch;
+    struct pl_procedure_memory memory;
     struct pl_call_turn turn;
     struct pl_limited_run limited;
     /* When the run began. */
@@ -63,7 +66,7 @@ static void *work_as_extra(void *arg);
 static void deinit_worker(struct worker *worker)
 {
     pl_runner_deinit(&worker->runner);
-    pl_buf_deinit(&worker->scratch);
+    pl_procedure_memory_deinit(&worker->memory);
     pl_prefetch_deinit(&worker->prefetch);
     pl_limited_run_deinit(&worker->limited);
 }
@@ -189,7 +192,7 @@ static int run_function(struct worker *worker, struct pl_operation *op, struct p
     if (budget_ms != 0)
         pl_limited_run_begin(&worker->limited, worker->base, budget_ms);
     executor->migration_patience_ms = budget_ms != 0 ? budget_ms : procedures->eval.time_ms;
-    rc = pl_procedure_run(op, script, &procedures->eval, &worker->runner, &worker->scratch);
+    rc = pl_procedure_run(op, script, &procedures->eval, &worker->runner, &worker->memory);
     if (rc == 0 && budget_ms == 0 && op->child_count > 0) /* the commit reads the old items of its writes */
         (void)pl_executor_load_items(executor, op);
     executor->migration_patience_ms = 0;
@@ -520,6 +523,8 @@ void pl_procedures_stop(struct pl_procedures *procedures)
     for (uint32_t i = 0; i < procedures->pool.capacity; i++)
         pthread_cond_signal(&procedures->wake[i]);
     pthread_mutex_unlock(&procedures->lock);
+    if (procedures->pool.options.errands != NULL)
+        pl_errands_drain(procedures->pool.options.errands, &procedures->pool.stopping);
     pl_workers_join(&procedures->pool);
     pl_workers_detach(&procedures->pool);
 }
@@ -565,14 +570,16 @@ static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
 static void log_failure(struct pl_procedures *procedures, const struct pl_operation *op)
 {
     char function[PL_ROUTINE_NAME_MAX + 16];
+    struct pl_bytes name;
 
     if (!pl_procedure_has_failed(op) || pl_procedure_call_of(op)->has_wrong_args)
         return;
     atomic_fetch_add(&procedures->counts->failures, 1);
     if (pl_operation_is_eval(op))
         return; /* its client is its author */
-    snprintf(function, sizeof function, "procedures.%.*s", (int)op->asked.procedure.len,
-             op->asked.procedure.data);
+    name =
+        pl_procedure_call_of(op)->route.data != NULL ? pl_procedure_call_of(op)->route : op->asked.procedure;
+    snprintf(function, sizeof function, "procedures.%.*s", (int)name.len, name.data);
     pl_script_log_failure(procedures->pool.options.script_log, PL_LOG_ERROR, "a procedure failed", pl_str(""),
                           pl_str(function), pl_reply_sentence(&op->reply));
 }
@@ -636,6 +643,9 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
         pl_driver_submit(procedures->pool.options.attachments->replica->driver, op, op);
         return false;
     }
+    if (rc == PL_ECONFLICT && pl_procedure_call_of(op)->errands.wanted != NULL &&
+        pl_call_errand_send(&procedures->pool, op))
+        return false;
     if (is_new) {
         atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
@@ -643,7 +653,8 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
             rc = PL_EMOVED;
         if (rc == 0 && pl_call_wait_ms(op) > 0)
             rc = allow_wait(procedures, op);
-    } else if (rc == PL_ECONFLICT && has_awaited_fill) {
+    } else if (rc == PL_ECONFLICT && (has_awaited_fill || pl_procedure_call_of(op)->awaits_errand)) {
+        pl_procedure_call_of(op)->awaits_errand = false;
         pl_remote_reads_clear(op->plan.commit->remote);
         pl_commit_discard(op);
         rc = 0;
@@ -653,8 +664,11 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
         rc = pl_procedure_retry(op) ? 0 : op->reply.rc;
         atomic_fetch_add(&procedures->counts->conflicts, pl_procedure_call_of(op)->conflicts > before);
     } else {
-        rc = pl_live_read_excuse_commit(op);
+        pl_live_read_excuse_commit(op);
+        if (pl_call_is_public(op))
+            pl_callers_clean_failure(op);
         log_failure(procedures, op);
+        rc = op->reply.rc;
     }
     if (rc == 0)
         pl_procedure_call_of(op)->reloads = atomic_load(&procedures->counts->waits.reloads);

@@ -4,8 +4,10 @@
 #include "base/crash.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
+#include "engine/script/library/run_context.h"
 #include "model/live_read.h"
 #include "model/wire.h"
+#include "node/procedure/callers.h"
 #include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
 
@@ -198,19 +200,38 @@ static bool ends_at_wait(void *state, int64_t until_ms)
     return ((struct run *)state)->may_wait;
 }
 
+static bool ends_at_errand(struct pl_run_context *context, struct pl_errand *errand)
+{
+    (void)context, (void)errand;
+    return false;
+}
+
+/* It reads the session, so that this is fetched too, and takes it for valid. False: the run has ended. */
+static bool assume_caller(const struct run *run, const struct pl_caller *caller,
+                          const struct pl_db_callbacks *db)
+{
+    struct pl_session_check check = { .db = db, .tables = run->tables };
+
+    if (caller == NULL)
+        return true;
+    db->context->id = caller->id;
+    db->context->session = caller->session;
+    db->context->address = caller->address;
+    return pl_callers_check_session(caller, &check) == 0;
+}
+
 static void call_function(struct run *run, const struct pl_operation *call,
                           const struct pl_scout_source *source)
 {
+    struct pl_run_context context = { .run_errand = ends_at_errand };
     struct pl_db_callbacks db = { .run = run_request,
                                   .refused = ignore_refusal,
                                   .wait = ends_at_wait,
                                   .state = run,
+                                  .context = &context,
                                   .aborted = &run->is_aborted,
                                   .skips_blind_writes = true };
-    const struct pl_routine *routine =
-        source->script == NULL
-            ? NULL
-            : pl_script_find_routine(source->script, PL_ROUTINE_PROCEDURE, call->asked.procedure);
+    const struct pl_routine *routine;
     struct pl_arena arena = { 0 };
     struct pl_buf result = { 0 };
     struct pl_routine_call arguments = {
@@ -223,7 +244,8 @@ static void call_function(struct run *run, const struct pl_operation *call,
 
     if (pl_operation_is_eval(call))
         (void)pl_eval(source->eval, call->asked.lua_source, &arguments, &db, &printed, &why);
-    else if (routine != NULL)
+    else if (pl_callers_find_routine(call, source->script, &arguments, &routine, &why) == 0 &&
+             assume_caller(run, call->asked.caller, &db))
         (void)pl_script_call_routine(source->script, routine, &arguments, &db, &why);
     pl_crash_set_context(outer);
     pl_arena_deinit(&arena);

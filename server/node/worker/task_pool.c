@@ -268,6 +268,7 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
     struct pl_task_options task = { .settings = options->settings,
                                     .executor = &base->executor,
                                     .http = options->http,
+                                    .errands = options->errands,
                                     .clock = options->clock,
                                     .database_id = worker->pool->database_id,
                                     .check = check_may_run,

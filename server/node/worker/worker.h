@@ -28,6 +28,7 @@ struct pl_workers_options {
     const struct pl_logger *logger;
     struct pl_script_log *script_log;  /* NULL: failures are not logged */
     const struct pl_http_sender *http; /* for tasks; NULL: the network */
+    struct pl_errands *errands;        /* node/task/errands.h */
     struct pl_run_lock *run_lock;      /* node/procedure/run_lock.h */
     struct pl_reload_gate *reload_gate;
     struct pl_relay *relay; /* to the other groups of a ring */

@@ -104,6 +104,13 @@ int pl_access_require(struct pl_access *access, enum pl_permission permission, s
     return is_allowed ? 0 : PL_EDENIED;
 }
 
+int pl_access_require_put(struct pl_access *access, struct pl_bytes table)
+{
+    return access->sessions.len > 0 && pl_bytes_equal(table, access->sessions)
+               ? pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING)
+               : 0;
+}
+
 int pl_access_explain(const struct pl_access *access, const char *request, struct pl_reason *why)
 {
     struct pl_bytes name = access->name.len > 0 ? pl_bytes_shortened(access->name, 255) : pl_str("*");
@@ -193,6 +200,8 @@ int pl_access_require_operation(struct pl_access *access, struct pl_operation *o
         return pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name);
     case PL_OP_PUT:
     case PL_OP_UPDATE:
+        return require_write(access, &op->asked) != 0 ? PL_EDENIED
+                                                      : pl_access_require_put(access, op->asked.table_name);
     case PL_OP_DELETE:
         return require_write(access, &op->asked);
     case PL_OP_BATCH_GET:

@@ -43,6 +43,8 @@ bool pl_key_may(const struct pl_access_key *key, enum pl_permission permission, 
 /** The decision about one request. It starts as zeroes and a key. */
 struct pl_access {
     const struct pl_access_key *key;
+    struct pl_bytes
+        sessions; /* the name of the table that holds them, during the decision; empty: none does */
     /* After a refusal, what the key lacks. Otherwise the last PL_PERMISSION_ADMIN that was needed, if any. */
     enum pl_permission permission;
     struct pl_bytes name; /* lives as long as the request */
@@ -50,6 +52,9 @@ struct pl_access {
 
 /** The request needs `permission` on a table or procedure. 0 or PL_EDENIED. */
 int pl_access_require(struct pl_access *access, enum pl_permission permission, struct pl_bytes name);
+
+/** The request puts or updates an item of `table`. In the table of sessions that signs somebody in, so it needs `admin` on all. */
+int pl_access_require_put(struct pl_access *access, struct pl_bytes table);
 
 /** Require all that an operation and its children need. PL_EDENIED; PL_ENOMEM. */
 int pl_access_require_operation(struct pl_access *access, struct pl_operation *op);

@@ -65,6 +65,8 @@ static int written_item(struct pl_dynamo_request *request, enum pl_permission pe
     struct pl_bytes table = name_of(pl_dynamo_get_text(request->input, "TableName"));
     int rc = pl_access_require(&request->access, permission, table);
 
+    if (rc == 0 && request->call != &pl_dynamo_delete_item)
+        rc = pl_access_require_put(&request->access, table);
     if (rc == 0 && !pl_key_may(request->access.key, PL_PERMISSION_READ, table) &&
         (asks_for(request->input, "ReturnValues") || asks_for(request->input, ON_FAILURE)))
         rc = pl_access_require(&request->access, PL_PERMISSION_READ, table);
@@ -121,13 +123,25 @@ static int shard_iterator(struct pl_dynamo_request *request, enum pl_permission 
                : all_tables(request, permission);
 }
 
+static bool has_put(const struct pl_dynamo_node *writes)
+{
+    const struct pl_dynamo_node *at = writes->first;
+
+    while (at != NULL && !pl_dynamo_has(at, "PutRequest"))
+        at = at->next;
+    return at != NULL;
+}
+
 static int batch(struct pl_dynamo_request *request, enum pl_permission permission)
 {
     const struct pl_dynamo_node *at = pl_dynamo_get(request->input, "RequestItems")->first;
     int rc = 0;
 
-    for (; at != NULL && rc == 0; at = at->next)
+    for (; at != NULL && rc == 0; at = at->next) {
         rc = require(request, permission, at->name);
+        if (rc == 0 && permission == PL_PERMISSION_WRITE && request->access.sessions.len > 0 && has_put(at))
+            rc = pl_access_require_put(&request->access, name_of(at->name));
+    }
     return rc;
 }
 
@@ -139,6 +153,8 @@ static int require_action(struct pl_dynamo_request *request, const char *kind,
     bool writes = strcmp(kind, "Get") != 0 && strcmp(kind, "ConditionCheck") != 0;
     int rc = writes ? require(request, PL_PERMISSION_WRITE, table) : 0;
 
+    if (rc == 0 && writes && strcmp(kind, "Delete") != 0)
+        rc = pl_access_require_put(&request->access, name_of(table));
     if (rc == 0 && (!writes || asks_for(action, ON_FAILURE)))
         rc = require(request, PL_PERMISSION_READ, table);
     return rc;
@@ -168,6 +184,8 @@ static int require_statement(struct pl_dynamo_request *request, const struct pl_
     if (s->verb == PL_PARTIQL_CALL)
         return pl_access_require(&request->access, PL_PERMISSION_CALL, s->procedure);
     rc = writes ? pl_access_require(&request->access, PL_PERMISSION_WRITE, s->table) : 0;
+    if (rc == 0 && writes && s->verb != PL_PARTIQL_DELETE)
+        rc = pl_access_require_put(&request->access, s->table);
     if (rc == 0 && (!writes || s->returns != PL_RETURN_NONE || asks_for(parsed->structure, ON_FAILURE)))
         rc = pl_access_require(&request->access, PL_PERMISSION_READ, s->table);
     return rc;
@@ -225,8 +243,12 @@ static const struct rule {
 int pl_dynamo_authorize(struct pl_dynamo_request *request)
 {
     const struct rule *rule = &rules[request->call_index];
-    int rc = rule->require(request, rule->permission);
+    const struct pl_tables *tables = request->context->tables;
+    int rc;
 
+    request->access.sessions =
+        tables != NULL && tables->sessions != NULL ? tables->sessions->name : pl_str("");
+    rc = rule->require(request, rule->permission);
     request->verdict = rc == 0            ? PL_DYNAMO_ALLOWED
                        : rc == PL_EDENIED ? PL_DYNAMO_DENIED
                                           : PL_DYNAMO_UNDECIDED;

@@ -2,8 +2,10 @@
 #include "protocol/line/line_parser.h"
 
 #include "model/call_wait.h"
+#include "model/caller.h"
 #include "model/live_read.h"
 #include "model/transaction.h"
+#include "protocol/line/line_public.h"
 
 #include <stdio.h>
 
@@ -432,6 +434,75 @@ static int take_seen(struct pl_line_parser *p)
     return rc;
 }
 
+static bool is_at_caller(const struct pl_line_parser *p)
+{
+    struct pl_bytes word = pl_line_word_at(p->at, p->end);
+
+    return !pl_operation_is_eval(p->op) &&
+           (pl_bytes_equal(word, pl_str("AS")) || pl_bytes_equal(word, pl_str("PUBLIC")));
+}
+
+static int take_caller_text(struct pl_line_parser *p, const char *what, struct pl_bytes *out)
+{
+    struct pl_json_reader r;
+    int rc;
+
+    pl_line_reader_at(p, &r);
+    if (pl_json_peek(&r) != PL_JSON_STRING)
+        return pl_line_expected(p, what);
+    rc = pl_line_in_argument(p, "caller", pl_json_take_string(&r, out, p->why));
+    p->at = pl_line_skip_space(r.at, p->end);
+    return rc;
+}
+
+static int take_rate(struct pl_line_parser *p, uint32_t *out)
+{
+    struct pl_bytes digits = pl_line_word_at(p->at, p->end);
+    uint64_t rate = 0;
+
+    for (size_t i = 0; i < digits.len && rate <= UINT32_MAX; i++)
+        rate = digits.data[i] >= '0' && digits.data[i] <= '9' ? 10 * rate + (uint64_t)(digits.data[i] - '0')
+                                                              : UINT64_MAX;
+    if (rate > UINT32_MAX)
+        return pl_line_expected(p, "a rate after the address");
+    *out = (uint32_t)rate;
+    p->at = pl_line_skip_space(p->at + digits.len, p->end);
+    return 0;
+}
+
+/* The token that may follow is the client's key, from which the real one is derived (line_public.h). */
+static int take_public(struct pl_line_parser *p)
+{
+    struct pl_line_public client = { 0 };
+    int rc = take_caller_text(p, "an address after PUBLIC", &client.address);
+
+    if (rc == 0)
+        rc = take_rate(p, &client.rate);
+    if (rc == 0)
+        rc = take_caller_text(p, "a session after the rate", &client.session);
+    if (rc == 0)
+        rc = take_wait(p);
+    if (rc == 0)
+        rc = take_token(p);
+    return rc != 0 ? rc : pl_call_make_public(p->op, client.session, client.address, client.rate, p->why);
+}
+
+static int take_caller(struct pl_line_parser *p)
+{
+    struct pl_bytes id = { 0 };
+    int rc;
+
+    p->at = pl_line_skip_space(p->at, p->end);
+    if (p->at == p->end || p->op->asked.caller != NULL || !is_at_caller(p))
+        return 0;
+    if (pl_line_take_keyword(p, "PUBLIC"))
+        return p->op->asked.token.data == NULL ? take_public(p)
+                                               : pl_line_expected(p, "no token before PUBLIC");
+    pl_line_take_keyword(p, "AS");
+    rc = take_caller_text(p, "the caller as a JSON string after AS", &id);
+    return rc != 0 ? rc : pl_call_name_caller(p->op, id, p->why);
+}
+
 static int take_arguments(struct pl_line_parser *p)
 {
     int rc = 0;
@@ -439,12 +510,16 @@ static int take_arguments(struct pl_line_parser *p)
     /* An object without blanks is one long word, which is not worth reading for each keyword. */
     if (p->at < p->end &&
         (*p->at == '{' || (!pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")) &&
-                           !is_at_wait(p) && !is_at_else(p) && !is_at_seen(p))))
+                           !is_at_wait(p) && !is_at_else(p) && !is_at_seen(p) && !is_at_caller(p))))
         rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
     if (rc == 0)
-        rc = take_wait(p);
+        rc = take_caller(p);
     if (rc == 0)
+        rc = take_wait(p);
+    if (rc == 0 && !pl_call_is_public(p->op))
         rc = take_token(p);
+    if (rc == 0)
+        rc = take_caller(p);
     if (rc == 0)
         rc = take_wait(p);
     if (rc == 0 && is_at_seen(p))

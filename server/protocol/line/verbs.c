@@ -126,7 +126,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_CALL] = {
         .word = "CALL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_CALL },
         .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
-        .grammar = "CALL procedure [{arguments}] [TOKEN \"token\"] [SEEN \"version\"] [WAIT ms] [ELSE DUPLICATE|REFUSAL] "
+        .grammar = "CALL procedure [{arguments}] [AS \"caller\"] [TOKEN \"token\"] [SEEN \"version\"] [WAIT ms] [ELSE DUPLICATE|REFUSAL] "
                    "[DEADLINE time]",
         .summary = "run a Lua procedure as one transaction",
         .example = "CALL checkout {\"product\":\"mug\"} TOKEN \"order-17\"",

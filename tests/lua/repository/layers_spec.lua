@@ -55,10 +55,11 @@ local FOLDERS = {
   { "node/worker", "engine/script", "engine/records", "engine/execute", "engine/archive", "node/procedure", "node/task",
     "node/stream", "node/replica", "node/router" },
   { "node", "storage/disk", "storage/store", "storage/ring", "engine/script", "engine/records", "engine/execute",
-    "engine/shard", "node/router", "node/procedure", "node/stream", "node/replica", "node/worker" },
+    "engine/shard", "node/router", "node/procedure", "node/task", "node/stream", "node/replica", "node/worker" },
   { "node/backup", "storage/disk", "storage/store", "engine/verify", "engine/shard", "node/replica", "node" },
   { "node/archive", "storage/disk", "engine/archive", "engine/shard", "node/replica", "node", "node/backup" },
-  { "node/embed", "storage/disk", "engine/script", "engine/records", "node/procedure", "node", "node/backup" },
+  { "node/embed", "storage/disk", "engine/script", "engine/records", "node/procedure", "node/task", "node",
+    "node/backup" },
 
   { "protocol/net" },
   { "protocol/peer", "protocol/net" },

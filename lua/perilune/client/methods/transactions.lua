@@ -24,7 +24,7 @@ local ACTIONS = {
   get = options.accepting "names project get key",
 }
 local transact_options, eval_options = options.accepting "capacity token", options.accepting "token"
-local call_options = options.accepting("token wait_ms on_failure", { "DUPLICATE", "RETURN" })
+local call_options = options.accepting("token wait_ms on_failure caller", { "DUPLICATE", "RETURN" })
 
 ---@return string verb a key of ACTIONS
 local function verb_of(action, place)
@@ -137,7 +137,7 @@ end
 ---@param results function
 local function call_request(head, args, given, results)
   local json = args ~= nil and " " .. encode.item(options.table(args, "args")) or ""
-  local line = head .. json .. clauses.token(given)
+  local line = head .. json .. clauses.caller(given) .. clauses.token(given)
   return { line = line, writes = true, token = given.token, results = results }
 end
 

@@ -5,6 +5,7 @@
 #include "engine/script/db/call_methods.h"
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/rules.h"
+#include "engine/script/library/bind_caller.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
 #include "model/call_wait.h"
@@ -239,6 +240,8 @@ static int read_absent_method(lua_State *L)
         lua_pushliteral(L, "db is not a list: " ARGUMENTS);
         return lua_error(L);
     }
+    if (lua_type(L, 2) == LUA_TSTRING && strcmp(lua_tostring(L, 2), "caller") == 0)
+        return pl_caller_push(L);
     if (lua_type(L, 2) != LUA_TSTRING || pl_rules_is_in_rock(L))
         return 0;
     return pl_rules_raise(L, "db has no method or field ", lua_tostring(L, 2),
@@ -294,6 +297,14 @@ static int wait_for_change(lua_State *L)
     return 0;
 }
 
+static int open_session(lua_State *L)
+{
+    const struct pl_db_callbacks *callbacks = check_db(L, 1)->callbacks;
+
+    return pl_caller_open_session(L, callbacks->tables == NULL ? NULL : callbacks->tables(callbacks->state),
+                                  pl_clock_latest_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))));
+}
+
 void pl_bind_db_open(lua_State *L)
 {
     pl_call_engine_set(L, &engine);
@@ -305,6 +316,8 @@ void pl_bind_db_open(lua_State *L)
     luaL_setfuncs(L, pl_transaction_methods, 0);
     lua_pushcfunction(L, wait_for_change);
     lua_setfield(L, -2, "wait");
+    lua_pushcfunction(L, open_session);
+    lua_setfield(L, -2, "open_session");
     pl_db_guard_methods(L);
     lua_setfield(L, -2, "__index");
     lua_pushboolean(L, 0);

@@ -37,6 +37,7 @@ struct pl_db_callbacks {
     /** db:wait(), with its time or 0. True: the function must end. NULL unless it is a procedure. */
     bool (*wait)(void *state, int64_t until_ms);
     void *state;
+    struct pl_run_context *context; /* library/run_context.h. NULL unless it is a procedure or a task */
     const bool *aborted; /* may be NULL. If true after `run`, the function ends, whatever pcall does */
     const uint32_t
         *paused_ms; /* may be NULL. So much of the last `run` does not count against the time limit */

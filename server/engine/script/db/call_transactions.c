@@ -5,6 +5,7 @@
 #include "engine/script/db/call_options.h"
 #include "engine/script/db/call_update.h"
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/library/bind_caller.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_item.h"
@@ -381,6 +382,8 @@ static int call_or_eval(lua_State *L, bool is_eval)
     pl_diagnostics_take_arguments(L, 4);
     luaL_checktype(L, 2, LUA_TSTRING);
     luaL_argexpected(L, lua_isnil(L, 3) || lua_istable(L, 3) || pl_item_view_test(L, 3) != NULL, 3, "table");
+    if (!is_eval)
+        pl_caller_take_option(L, 4);
     call = pl_call_begin(L, 1, PL_OP_CALL);
     call->op->asked.procedure = pl_str(PL_EVAL_PROCEDURE);
     rc = is_eval ? pl_call_text(L, 2, call, "source", &call->op->asked.lua_source)
@@ -388,6 +391,8 @@ static int call_or_eval(lua_State *L, bool is_eval)
     if (rc == 0)
         rc = pl_options_read(
             L, 4, PL_LUA_BIT(TOKEN) | (is_eval ? 0 : PL_LUA_BIT(WAIT_MS) | PL_LUA_BIT(ON_FAILURE)), call);
+    if (rc == 0 && !is_eval)
+        rc = pl_caller_name(L, 5, call);
     if (rc == 0 && !lua_isnil(L, 3))
         rc = pl_call_item(L, 3, call, call->op, &call->op->asked.item);
     if (rc == 0)

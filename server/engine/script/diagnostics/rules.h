@@ -27,6 +27,7 @@ struct pl_rules {
     struct pl_reason *project_error; /* while its `project` runs: gets a rule's error, even a caught one */
     const struct pl_index *index;    /* while its `project` runs, if it has `from`. Otherwise NULL */
     const struct pl_table *table;    /* of that index */
+    const struct pl_db *db;          /* that its function has got. Otherwise NULL */
     bool has_raised;                 /* out: the error that has ended the run came from pl_rules_raise() */
 };
 

@@ -4,6 +4,7 @@
 #include "base/feature.h"
 #include "base/timed_wait.h"
 #include "engine/script/db/call_keys.h"
+#include "engine/script/library/bind_errand.h"
 #include "engine/script/library/bind_json.h"
 #include "engine/script/library/bind_time.h"
 #include "engine/script/library/bind_unicode.h"
@@ -14,6 +15,7 @@
 #include "engine/script/values/bind_refusal.h"
 #include "engine/script/values/bind_value.h"
 #include "model/base64.h"
+#include "model/password.h"
 
 #include <errno.h>
 #include <lauxlib.h>
@@ -161,6 +163,15 @@ static int hmac_sha256(lua_State *L)
     return 1;
 }
 
+static int equal(lua_State *L)
+{
+    struct pl_bytes a = pl_bytes_check(L, 1), b = pl_bytes_check(L, 2);
+
+    pl_sandbox_charge(L, a.len);
+    lua_pushboolean(L, pl_secrets_are_equal(a, b));
+    return 1;
+}
+
 /* ---- encodings --------------------------------------------------------------------------------------- */
 
 static int hex(lua_State *L)
@@ -227,6 +238,10 @@ static const luaL_Reg members[] = {
     { "random", random_bytes },
     { "sha256", sha256 },
     { "hmac_sha256", hmac_sha256 },
+    { "equal", equal },
+    { "hash_password", pl_errand_hash_password },
+    { "check_password", pl_errand_check_password },
+    { "check_jwt", pl_errand_check_jwt },
     { "hex", hex },
     { "base64", base64 },
     { "unbase64", unbase64 },

@@ -100,10 +100,54 @@ static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *
     return 0;
 }
 
+const char *pl_callers_word(enum pl_callers callers)
+{
+    return (const char *[]){ [PL_CALLERS_SIGNED_IN] = "signed_in", [PL_CALLERS_ANYONE] = "anyone" }[callers];
+}
+
+static int read_callers(const struct pl_definition_reader *reader, const struct pl_definition_place *outer,
+                        const cJSON *procedure, struct pl_routine *out)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "callers" };
+    const cJSON *callers = pl_json_get(procedure, "callers");
+    bool is_route = pl_json_get(procedure, "route") != NULL;
+
+    if (callers == NULL && !is_route)
+        return 0;
+    for (enum pl_callers each = PL_CALLERS_SIGNED_IN; each <= PL_CALLERS_ANYONE; each++)
+        if (cJSON_IsString(callers) && strcmp(callers->valuestring, pl_callers_word(each)) == 0)
+            out->callers = each;
+    if (out->callers == PL_CALLERS_TRUSTED)
+        return pl_definition_expected(reader, &at, "\"anyone\" or \"signed_in\"", callers);
+    if (!is_route && pl_json_get(procedure, "args") == NULL)
+        return pl_definition_wrong(
+            reader, &at,
+            "a public procedure must declare its args, or a route: write args = {} if it has none");
+    return 0;
+}
+
+static int read_route(const struct pl_definition_reader *reader, const struct pl_definition_place *outer,
+                      const cJSON *procedure, struct pl_arena *arena, struct pl_routine *out)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "route" };
+    const cJSON *route = pl_json_get(procedure, "route");
+    struct pl_bytes text = pl_arena_copy(arena, pl_str(cJSON_IsString(route) ? route->valuestring : ""));
+    struct pl_reason problem;
+
+    if (text.data == NULL)
+        return PL_ENOMEM;
+    if (pl_json_get(procedure, "args") != NULL || pl_json_get(procedure, "result") != NULL)
+        return pl_definition_wrong(reader, &at,
+                                   "a route gets a request and returns a response: remove args and result");
+    return pl_route_parse(text, &out->route, &problem) == 0
+               ? 0
+               : pl_definition_wrong(reader, &at, "%s", problem.text);
+}
+
 static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct pl_routine *out,
                           struct pl_reason *why)
 {
-    static const char *const known[] = { "args", "run", "result", NULL };
+    static const char *const known[] = { "args", "run", "result", "callers", "route", NULL };
     struct pl_definition_reader reader = { .functions = true, .why = why };
     struct pl_definition_place all = { .name = "procedures" }, at = { .outer = &all, .name = out->name },
                                run = { .outer = &at, .name = "run" };
@@ -116,14 +160,19 @@ static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct
         return pl_definition_wrong(
             &reader, &at,
             "expected a function, or a table with args and run: write \"run =\" before the function");
-    if (pl_json_get(procedure, "args") == NULL && pl_json_get(procedure, "result") == NULL)
+    if (pl_json_get(procedure, "args") == NULL && pl_json_get(procedure, "result") == NULL &&
+        pl_json_get(procedure, "callers") == NULL && pl_json_get(procedure, "route") == NULL)
         return pl_definition_wrong(&reader, &at, "expected a function%s",
                                    cJSON_IsObject(procedure) ? ", or a table with args and run" : "");
     rc = pl_definition_check_fields(&reader, &at, procedure, known);
     if (rc == 0)
         rc = pl_definition_check_function(&reader, &run, pl_json_get(procedure, "run"));
+    if (rc == 0)
+        rc = read_callers(&reader, &at, procedure, out);
     if (rc != 0)
         return rc;
+    if (pl_json_get(procedure, "route") != NULL)
+        return read_route(&reader, &at, procedure, arena, out);
     out->signature = pl_arena_alloc(arena, sizeof *out->signature);
     if (out->signature == NULL)
         return PL_ENOMEM;

@@ -5,6 +5,7 @@
 #include "model/cron.h"
 #include "model/declared_types.h"
 #include "model/global.h"
+#include "model/route.h"
 #include "model/tzdata.h"
 
 struct cJSON;
@@ -14,12 +15,17 @@ enum pl_routine_kind { PL_ROUTINE_PROCEDURE, PL_ROUTINE_JOB };
 
 enum { PL_ROUTINE_NAME_MAX = 64 };
 
+/** Who may call a procedure. The gateway reaches all but the first. */
+enum pl_callers { PL_CALLERS_TRUSTED, PL_CALLERS_SIGNED_IN, PL_CALLERS_ANYONE };
+
 struct pl_routine {
     enum pl_routine_kind kind;
     char name[PL_ROUTINE_NAME_MAX + 1];
     struct pl_declared_types args;  /* of a procedure; `all` is NULL if it declares none */
     struct pl_signature *signature; /* NULL for a job or a plain function */
-    struct pl_cron cron;            /* the schedule of a job */
+    enum pl_callers callers;
+    struct pl_route_pattern route; /* empty unless the procedure is one */
+    struct pl_cron cron;           /* the schedule of a job */
     bool has_schedule;
     char zone[PL_ZONE_NAME_MAX + 1];     /* of the schedule; empty: UTC. This machine may lack it */
     uint32_t retries;                    /* how often a job's failed run is repeated */
@@ -35,11 +41,19 @@ struct pl_routine {
     int64_t undo_credit; /* what the script may still spend on preparing to undo its runs (variables.h) */
 };
 
+static inline bool pl_routine_is_route(const struct pl_routine *routine)
+{
+    return routine->route.method.len > 0;
+}
+
+/** The word of a definition for these callers, or NULL for trusted ones. */
+const char *pl_callers_word(enum pl_callers callers);
+
 /** The routines of one module. Zeroed memory is an empty list; the owner frees `all` and `arena`. */
 struct pl_routines {
     struct pl_routine *all;
     uint32_t count;
-    struct pl_arena arena; /* for their `args` and `signature` */
+    struct pl_arena arena; /* for their `args`, `signature` and `route` */
 };
 
 /** The field of a module that holds routines of this kind: "procedures" or "jobs". */

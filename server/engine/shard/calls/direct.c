@@ -81,7 +81,7 @@ static bool needs_other_group(struct pl_shard *shard, const struct pl_operation 
     struct pl_bytes reads = op->plan.commit->reads;
     struct pl_read read;
 
-    while (op->plan.commit->remote != NULL && pl_read_set_take(&reads, &read))
+    while ((op->plan.commit->remote != NULL || op->plan.commit->is_shared) && pl_read_set_take(&reads, &read))
         if (!pl_direct_view_owns(&view, pl_get_be16(read.place.key.data)))
             return true;
     for (uint32_t i = 0; i < op->child_count; i++)
@@ -100,7 +100,7 @@ static void commit(struct pl_shard *shard, struct pl_operation *op)
         !needs_other_group(shard, op))
         commit->history.conflicts = 0;
     rc = pl_shard_begin_evaluation(shard, op);
-    commit->is_current = rc == 0;
+    commit->is_current = rc == 0 && !commit->is_shared;
     if (rc != 1)
         pl_shard_evaluate(shard, op, rc);
     else if (!op->reply.crosses_groups) /* it waits for a lock, and not for its coordinator */
@@ -159,7 +159,7 @@ static bool rerun(struct pl_shard *shard, struct pl_operation *op)
     rc = needs_other_group(shard, op) || (op->features & ~pl_shard_catalog(shard)->features) != 0
              ? PL_ECONFLICT
              : check_holders(shard, op);
-    op->plan.commit->is_current = rc == 0;
+    op->plan.commit->is_current = rc == 0 && !op->plan.commit->is_shared;
     /* A repetition gets its token's result. After too many conflicts its client would be told that nothing was written. */
     if (rc != 0 && pl_shard_is_token_used(shard, op)) {
         pl_commit_discard(op);

@@ -11,8 +11,8 @@
  *
  *  1. A run ends in db:wait(). pl_shard_keep_call() holds back its reply, and puts the call into the queue `arrived`.
  *  2. In the next step, park() checks that the call's token is unused and that its reads are still true. If not, the
- *     call is woken at once. Otherwise it joins the *cohort* of the calls with the same procedure, arguments and
- *     reads. A cohort has a *watch* for each item or range that its calls have read (watches.h).
+ *     call is woken at once. Otherwise it joins the *cohort* of the calls with the same procedure, arguments, caller
+ *     and reads. A cohort has a *watch* for each item or range that its calls have read (watches.h).
  *  3. A write is applied, and pl_shard_notify_parked() marks the watches on its keys. That happens on the same thread
  *     as step 2, so no write can come between the check and the parking.
  *  4. In the next step, check_watch() compares each marked watch with the data. If they differ, it wakes the oldest
@@ -53,6 +53,7 @@
 #include "engine/shard/ring/rebalance.h"
 #include "engine/shard/tokens.h"
 #include "engine/shard/turn.h"
+#include "model/caller.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -415,6 +416,8 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
 {
     const struct pl_commit *commit = wait->call->plan.commit;
     struct pl_bytes rest = commit->reads;
+    size_t own_len = pl_commit_own_reads(commit).len;
+    bool has_own = false;
     struct pl_read read;
     int rc = pl_shard_renew_view(shard);
 
@@ -424,14 +427,20 @@ static int copy_reads(struct pl_shard *shard, struct pl_wait *wait, struct pl_bu
     if (rc == 0 && pl_shard_is_token_used(shard, wait->call))
         return PL_ECONFLICT;
     while (rc == 0 && pl_read_set_take(&rest, &read)) {
+        bool is_session = rest.len >= own_len;
+
+        /* Another group's session causes no polling. The call's next run checks it before it shows anything. */
+        if (is_session && !owns(shard, &read))
+            continue;
         if (!owns(shard, &read)) {
             wait->must_poll = true;
             /* If its first read is of another group, the sender can choose that group instead. */
-            rc = out->len == 0 && wait->call->asked.call.allows_redirect && !pl_call_is_live(wait->call)
+            rc = !has_own && wait->call->asked.call.allows_redirect && !pl_call_is_live(wait->call)
                      ? PL_EMOVED
                      : 0;
             continue;
         }
+        has_own |= !is_session;
         if (is_of_dropped_table(shard, read.place.key))
             return PL_EMOVED;
         rc = pl_read_check(&read, commit->seed, &shard->evaluator.view);
@@ -446,12 +455,15 @@ static struct pl_digest signature_of(const struct pl_wait *wait, struct pl_bytes
 {
     const struct pl_asked *asked = &wait->call->asked;
     struct pl_bytes seen = pl_live_read_seen_hash(wait->call);
+    const struct pl_caller *caller = asked->caller != NULL ? asked->caller : &(struct pl_caller){ 0 };
     XXH128_hash_t parts[] = { XXH3_128bits_withSeed(asked->procedure.data, asked->procedure.len, seed),
                               XXH3_128bits_withSeed(asked->item.bytes.data, asked->item.bytes.len, seed),
                               XXH3_128bits_withSeed(reads.data, reads.len, seed),
                               XXH3_128bits_withSeed(seen.data, seen.len, seed),
                               { (uint64_t)wait->until_ms, wait->reloads },
-                              { wait->must_poll, 0 } };
+                              XXH3_128bits_withSeed(caller->id.data, caller->id.len, seed),
+                              XXH3_128bits_withSeed(caller->session.data, caller->session.len, seed),
+                              { wait->must_poll, caller->is_public } };
     XXH128_hash_t hash = XXH3_128bits(parts, sizeof parts);
 
     return (struct pl_digest){ hash.high64, hash.low64 };
