@@ -113,11 +113,18 @@ local OTHER_ARGS = [[id = "N?", is_transaction = "BOOL?", on_worker = "BOOL?", m
 local PROCEDURE = {
   args = function() return ('{ key = "S?", sample = %s, %s }'):format(typed "M", OTHER_ARGS) end,
   result = '"S?"',
+  callers = with("args", '"anyone"'),
+  route = false, -- no call reaches one, so only definitions.route() has it
 }
 
 function definitions.procedure(run)
   local source, fields = draw.fields("procedure", PROCEDURE, { run = run })
   return (fields.args or fields.result) and source or run
+end
+
+function definitions.route()
+  return (draw.fields("procedure", PROCEDURE,
+    { run = "function() end", callers = '"signed_in"', route = '"GET /any/:id"', args = false, result = false }))
 end
 
 --- These triggers only read, so that they change no result.
@@ -144,6 +151,7 @@ end
 
 local TABLE = {
   edition = always(function(t) return t.id % 3 == 1 and "2027" end),
+  sessions = own "false", -- it would fix the keys, so only the module of suite.lua has it
   attach = function(t) return t.id == 2 and "true" end,
   partition_key = always(own '"P:S"'),
   sort_key = always(own '"N:N"'),

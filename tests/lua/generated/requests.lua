@@ -173,6 +173,7 @@ local METHODS = {
     local args = ("{ value = %s }"):format(values.any())
     return see(("run.may_call and assert(%s) or %s"):format(request("call", {}, '"echo"', args), args))
   end,
+  open_session = 'see(not run.is_transaction and 48 or #db:open_session("ann", 60))', -- a client lacks it
   wait = "if run.may_wait then db:wait() end",
 }
 

@@ -47,6 +47,7 @@ local FILES = {
     ByG = { partition_key = "G:S", sort_key = "N:N" },
     ByText = { text = { P = 2, G = 1, Tags = 1 }, filters = { "G:S", "V:N" } },
     Near = { vector = "At", dimensions = 2, distance = "euclidean", filters = { "G:S", "V:N" } } } }]],
+  ["sessions.lua"] = 'return { table = "Sessions", sessions = true }',
   ["notes.lua"] = [[return { table = "Notes", partition_key = "Key:S",
     procedures = { echo = function(_, args) return args end } }]],
 }
@@ -96,6 +97,7 @@ return function(vocabulary, seed, count)
   for _, each in ipairs(suite.tables) do
     files[each.name .. ".lua"] = 'local site = require "lib.site"\nreturn ' .. each.source
   end
+  files["route.lua"] = ("return { procedures = { any_route = %s } }"):format(definitions.route())
   for _, way in ipairs(ways) do add_way(files, way) end
   for n = 1, 8 do
     puts[n] = ('assert(db:put("Fixed", %s))'):format(values.item(('P = "f%d", N = %d'):format(n % 5, n)))

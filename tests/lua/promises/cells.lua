@@ -104,6 +104,8 @@ end
 ---@param db Database
 local function leave_out_later_fields(db)
   if db.program == require("server").program then return end
+  for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).who = nil end
+  for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).page = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.jobs or {}).zoned = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).typed = nil end
   for _, subject in ipairs(db.subjects) do subject.definition.edition = nil end

@@ -154,11 +154,14 @@ function MAKERS.Orders(form)
 end
 
 -- A global table can have neither a unique index nor migrations, and a table with a vector index no throughput.
-function MAKERS.Staff()
+function MAKERS.Staff(form)
   local items = {}
   for i = 1, 8 do items[i] = { Org = "firm" .. i, Id = "ada", Mail = "ada@example.org", Login = "ada" .. i } end
   return { sort_key = "Id:S", deletion_protection = true, edition = 2027,
-    procedures = { double = doubling(), careless = code [[function(db)
+    procedures = { double = doubling(),
+      who = { callers = "signed_in", args = {}, run = code "function(db) return db.caller.id end" },
+      page = { callers = "anyone", route = ("GET /staff/%s"):format(form), run = code "function() return {} end" },
+      careless = code [[function(db)
       db:delete("Seen", { Who = "nobody", What = "nothing" }, { condition = "attribute_exists(Who)" })
     end]] },
     indexes = { ByMail = { sort_key = "Mail:S", unique = true, project = "keys_only" },

@@ -576,6 +576,14 @@ add("procedures.typed.result", function(db, name) same("OK []", (db.here:ask('CA
 add("procedures.typed.run: a refusal with a code", function(db, name)
   same({ '{"refusal":{"code":"low","data":1}}' }, (select(2, db.here:ask('CALL %s_typed {"n":0} ELSE REFUSAL', name))))
 end, { instead = definitions.code "function() perilune.refuse 'low' end" })
+add("procedures.who.callers", function(db, name)
+  same('OK "ada"', (db.here:ask('CALL %s_who AS "ada"', name)))
+  db.here:refuses("MissingAuthenticationToken", 'CALL %s_who {} PUBLIC "192.0.2.1" 0 ""', name)
+end)
+add("procedures.page.route", function(db, name)
+  local request = ("<s4s4s4"):pack("GET", "/staff/" .. (name:find "^Attached" and "attached" or "module"), "")
+  db.here:must('CALL /ROUTE {"request":{"$binary":"%s"}} PUBLIC "192.0.2.1" 0 ""', require("perilune").base64(request))
+end, { instead = "GET /elsewhere" })
 
 -- ---- storage settings ----
 
