@@ -7,6 +7,7 @@
 #include "engine/records/place.h"
 #include "engine/records/version.h"
 #include "model/exceeded.h"
+#include "model/expr/mistakes.h"
 
 #include <stdlib.h>
 
@@ -482,8 +483,11 @@ static int prepare_by_name(struct pl_operation *op)
 
 int pl_prepare_table(struct pl_operation *op, const struct pl_tables *tables)
 {
+    const struct pl_condition *condition = op->plan.condition != NULL ? op->plan.condition : op->plan.filter;
     int rc = find_table(op, tables);
 
+    if (rc == 0 && condition != NULL)
+        rc = pl_condition_check_bare_names(condition, op->plan.table, pl_operation_why(op));
     return rc != 0 ? rc : check_condition_name(op);
 }
 

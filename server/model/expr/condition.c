@@ -6,6 +6,11 @@ struct pl_condition {
     struct pl_expr_node *root;
     struct pl_path_list paths;
     uint32_t operand_count;
+    enum pl_expr_kind kind;
+    struct bare_name { /* in the place of a value. Only the table tells whether it is an attribute */
+        struct pl_bytes name;
+        struct bare_name *next;
+    } *bare_names;
 };
 
 static uint32_t count_operands(const struct pl_expr_node *node)
@@ -17,11 +22,31 @@ static uint32_t count_operands(const struct pl_expr_node *node)
     return count;
 }
 
-/* A mistake shows only until the placeholders are replaced, but DynamoDB's own errors come first. */
-static int check(struct pl_expr_parser *p, struct pl_expr_node *root)
+struct bare_name_list {
+    struct pl_expr_parser *p;
+    struct bare_name **end;
+};
+
+static bool list_bare_name(void *state, struct pl_bytes name)
 {
-    bool has_mistake = p->params->literals && pl_expr_find_mistake(root, &p->problem) != 0;
-    int rc = pl_expr_check_condition(p, root);
+    struct bare_name_list *list = state;
+    struct bare_name *bare = pl_arena_zalloc(list->p->params->arena, 1, sizeof *bare);
+
+    if (bare == NULL)
+        return pl_expr_parser_fail_memory(list->p) != 0;
+    bare->name = name;
+    *list->end = bare;
+    list->end = &bare->next;
+    return true;
+}
+
+/* A mistake shows only until the placeholders are replaced, but DynamoDB's own errors come first. */
+static int check(struct pl_expr_parser *p, struct pl_condition *condition)
+{
+    struct pl_expr_node *root = condition->root;
+    struct pl_bare_name_test bare = { list_bare_name, &(struct bare_name_list){ p, &condition->bare_names } };
+    bool has_mistake = p->params->literals && pl_expr_find_mistake(root, bare, &p->problem) != 0;
+    int rc = p->rc != 0 ? p->rc : pl_expr_check_condition(p, root);
 
     return rc == 0 && has_mistake ? pl_expr_parser_fail(p, "%s", p->problem.text) : rc;
 }
@@ -41,14 +66,30 @@ int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, st
         rc = pl_expr_parser_conclude(&p);
     }
     if (rc == 0)
-        rc = check(&p, condition->root);
+        rc = check(&p, condition);
     pl_expr_parser_deinit(&p);
     if (rc != 0)
         return rc;
+    condition->kind = kind;
     condition->paths = (struct pl_path_list){ .paths = p.paths, .count = p.path_count };
     condition->operand_count = count_operands(condition->root);
     *out = condition;
     return 0;
+}
+
+int pl_condition_check_bare_names(const struct pl_condition *condition, const struct pl_table *table,
+                                  struct pl_reason *why)
+{
+    const struct bare_name *at = condition->bare_names;
+    struct pl_reason mistake;
+
+    while (at != NULL && pl_table_knows_attribute(table, at->name))
+        at = at->next;
+    if (at == NULL)
+        return 0;
+    pl_expr_report_bare_name(at->name, &mistake);
+    return pl_expr_parser_fail(&(struct pl_expr_parser){ .kind = condition->kind, .why = why }, "%s",
+                               mistake.text);
 }
 
 int pl_condition_from_tree(struct pl_arena *arena, struct pl_expr_node *root,

@@ -2,7 +2,7 @@
 #ifndef PL_MODEL_EXPR_INTERNAL_H
 #define PL_MODEL_EXPR_INTERNAL_H
 
-#include "model/expr/expr.h"
+#include "model/expr/mistakes.h"
 
 /**
  * What the parts of the expression engine share. A text becomes tokens (lexer.c), and tokens become a tree
@@ -185,7 +185,10 @@ struct pl_expr_node *pl_expr_parser_close_brackets(struct pl_expr_parser *p, str
 struct pl_expr_node *pl_expr_parser_condition(struct pl_expr_parser *p);
 
 /** 0, or PL_CONDITION_MISTAKE (mistakes.h) for a condition whose placeholders still stand as they were written. */
-int pl_expr_find_mistake(const struct pl_expr_node *node, struct pl_reason *out);
+int pl_expr_find_mistake(const struct pl_expr_node *node, struct pl_bare_name_test bare,
+                         struct pl_reason *out);
+/** Write the message for a bare name that is no known attribute. Returns PL_CONDITION_MISTAKE. */
+int pl_expr_report_bare_name(struct pl_bytes name, struct pl_reason *out);
 
 /* check.c: placeholders are replaced, and operands fit their operators. */
 int pl_expr_check_condition(struct pl_expr_parser *p, struct pl_expr_node *node);

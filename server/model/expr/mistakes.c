@@ -33,21 +33,35 @@ static int check_foreign_word(const struct pl_expr_node *node, struct pl_reason 
     return 0;
 }
 
-/* `node` stands where a value belongs. */
-static int check_value(const struct pl_expr_node *node, struct pl_reason *out)
+bool pl_table_knows_attribute(const struct pl_table *table, struct pl_bytes name)
 {
-    struct pl_bytes name;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (pl_index_find_attribute(&table->indexes[i], name) != NULL)
+            return true;
+    return pl_key_schema_has(&table->keys, name) || pl_declared_types_find(table->attributes, name) != NULL;
+}
 
+int pl_expr_report_bare_name(struct pl_bytes name, struct pl_reason *out)
+{
+    name = pl_bytes_shortened(name, NAME_SHOWN_MAX);
+    return pl_reason_set(
+        out, PL_CONDITION_MISTAKE,
+        "%.*s is the name of an attribute here, and not a value: put text in double quotes, or "
+        "pass :name in values. To compare two attributes, declare the second in the table's attributes, or "
+        "write #name and pass it in names",
+        (int)name.len, name.data);
+}
+
+/* `node` stands where a value belongs. */
+static int check_value(const struct pl_expr_node *node, struct pl_bare_name_test bare, struct pl_reason *out)
+{
     if (node->kind != PL_EXPR_NODE_PATH || node->path->steps[0].name.data[0] == '#')
         return 0;
     if (check_foreign_word(node, out) != 0)
         return PL_CONDITION_MISTAKE;
-    name = pl_bytes_shortened(node->path->steps[0].name, NAME_SHOWN_MAX);
-    return pl_reason_set(
-        out, PL_CONDITION_MISTAKE,
-        "%.*s is the name of an attribute here, and not a value: put text in double quotes, or "
-        "pass :name in values. To compare two attributes, write #name and pass it in names",
-        (int)name.len, name.data);
+    return bare.passes(bare.state, node->path->steps[0].name)
+               ? 0
+               : pl_expr_report_bare_name(node->path->steps[0].name, out);
 }
 
 static bool names_attribute(const struct pl_expr_node *node)
@@ -80,7 +94,7 @@ static int check_quoted_name(const struct pl_expr_node *test, struct pl_reason *
                          (int)text.len, text.data);
 }
 
-static int check_test(const struct pl_expr_node *test, struct pl_reason *out)
+static int check_test(const struct pl_expr_node *test, struct pl_bare_name_test bare, struct pl_reason *out)
 {
     /* In `True = Done`, the first name is the mistake. */
     if ((test->kind == PL_EXPR_NODE_EQ || test->kind == PL_EXPR_NODE_NE) &&
@@ -91,7 +105,7 @@ static int check_test(const struct pl_expr_node *test, struct pl_reason *out)
         /* After a value, as in `:now BETWEEN Starts AND Ends`, names are meant as attributes. */
         bool needs_value = i > 0 && test->children[0]->kind != PL_EXPR_NODE_VALUE;
 
-        if ((needs_value || is_word(child, "nil")) && check_value(child, out) != 0)
+        if ((needs_value || is_word(child, "nil")) && check_value(child, bare, out) != 0)
             return PL_CONDITION_MISTAKE;
         if (test->kind == PL_EXPR_NODE_NE && child->kind == PL_EXPR_NODE_VALUE &&
             child->value.type == PL_TYPE_NULL)
@@ -103,12 +117,13 @@ static int check_test(const struct pl_expr_node *test, struct pl_reason *out)
     return check_quoted_name(test, out);
 }
 
-int pl_expr_find_mistake(const struct pl_expr_node *node, struct pl_reason *out)
+int pl_expr_find_mistake(const struct pl_expr_node *node, struct pl_bare_name_test bare,
+                         struct pl_reason *out)
 {
     if (!is_logical(node))
-        return check_test(node, out);
+        return check_test(node, bare, out);
     for (uint32_t i = 0; i < node->child_count; i++)
-        if (pl_expr_find_mistake(node->children[i], out) != 0)
+        if (pl_expr_find_mistake(node->children[i], bare, out) != 0)
             return PL_CONDITION_MISTAKE;
     return 0;
 }
@@ -123,7 +138,7 @@ static bool has_constant_test(const struct pl_expr_node *node)
     return false;
 }
 
-int pl_condition_find_mistake(struct pl_bytes text, struct pl_reason *out)
+int pl_condition_find_mistake(struct pl_bytes text, struct pl_bare_name_test bare, struct pl_reason *out)
 {
     struct pl_arena arena = { 0 };
     struct pl_expr_params params = { .arena = &arena, .literals = true };
@@ -132,7 +147,7 @@ int pl_condition_find_mistake(struct pl_bytes text, struct pl_reason *out)
     const struct pl_expr_node *root = rc == 0 ? pl_expr_parser_condition(&parser) : NULL;
 
     if (root != NULL)
-        rc = pl_expr_find_mistake(root, out);
+        rc = pl_expr_find_mistake(root, bare, out);
     else
         rc = parser.rc == PL_ENOMEM ? PL_ENOMEM : 0;
     if (rc == 0 && root != NULL && has_constant_test(root))

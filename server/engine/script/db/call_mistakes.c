@@ -9,6 +9,15 @@
 
 enum { NAME_SHOWN_MAX = 100 };
 
+/* If the table is not known here, the request checks the name when it runs. */
+static bool may_be_attribute(void *state, struct pl_bytes name)
+{
+    const struct pl_call *call = state;
+    const struct pl_table *table = pl_call_table(call, call->op);
+
+    return table == NULL || pl_table_knows_attribute(table, name);
+}
+
 int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *option, struct pl_bytes text)
 {
     uint64_t hash = XXH3_64bits(text.data, text.len);
@@ -18,7 +27,7 @@ int pl_call_check_condition(lua_State *L, struct pl_call *call, const char *opti
 
     if (*known == hash)
         return 0;
-    rc = pl_condition_find_mistake(text, &mistake);
+    rc = pl_condition_find_mistake(text, (struct pl_bare_name_test){ may_be_attribute, call }, &mistake);
     if (rc == 0)
         *known = hash;
     if (rc <= 0)

@@ -46,6 +46,17 @@ static bool read_string(struct pl_bytes token, struct pl_buf *out)
     return true;
 }
 
+/* The text does not show which table a condition is for. */
+static bool is_attribute_of_any_table(void *script, struct pl_bytes name)
+{
+    struct pl_script_module each;
+
+    for (uint32_t i = 0; pl_script_module(script, i, &each); i++)
+        if (each.module->table != NULL && pl_table_knows_attribute(each.module->table, name))
+            return true;
+    return false;
+}
+
 static int find_wrong_conditions(const struct review *r)
 {
     struct pl_buf text = { 0 };
@@ -59,7 +70,9 @@ static int find_wrong_conditions(const struct review *r)
             continue;
         rc = pl_buf_status(&text);
         if (rc == 0)
-            rc = pl_condition_find_mistake(pl_buf_view(&text), &mistake);
+            rc = pl_condition_find_mistake(
+                pl_buf_view(&text),
+                (struct pl_bare_name_test){ is_attribute_of_any_table, (void *)r->script }, &mistake);
         if (rc == PL_CONDITION_MISTAKE)
             pl_findings_add(r->mistakes, 0, r->file->name, line_of(r, s.token), mistake.text);
     }
