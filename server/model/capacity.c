@@ -21,12 +21,20 @@ uint64_t pl_capacity_write(uint64_t before_bytes, uint64_t after_bytes)
 }
 
 /* The place of the index `name`, which may be a new one. NULL: there is none left. */
-static struct pl_index_capacity *place_of(struct pl_capacity *sum, struct pl_bytes name, bool global)
+static struct pl_index_capacity *place_of(struct pl_capacity *sum, struct pl_bytes name, bool global,
+                                          bool is_vector)
 {
-    for (uint32_t i = 0; i < sum->index_count; i++)
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < sum->index_count; i++) {
+        if ((sum->indexes[i].vector_bytes > 0) != is_vector)
+            continue;
         if (pl_bytes_equal(sum->indexes[i].name, name))
             return &sum->indexes[i];
-    if (sum->indexes == NULL || sum->index_count == PL_CAPACITY_INDEXES_MAX)
+        count++;
+    }
+    if (sum->indexes == NULL || count == PL_CAPACITY_CHARGED_MAX ||
+        sum->index_count == PL_CAPACITY_INDEXES_MAX)
         return NULL;
     sum->indexes[sum->index_count] = (struct pl_index_capacity){ .name = name, .global = global };
     return &sum->indexes[sum->index_count++];
@@ -34,7 +42,7 @@ static struct pl_index_capacity *place_of(struct pl_capacity *sum, struct pl_byt
 
 void pl_capacity_add_index(struct pl_capacity *sum, struct pl_bytes name, bool global, uint64_t halves)
 {
-    struct pl_index_capacity *place = place_of(sum, name, global);
+    struct pl_index_capacity *place = place_of(sum, name, global, false);
 
     if (place != NULL)
         place->halves += halves;
@@ -42,12 +50,26 @@ void pl_capacity_add_index(struct pl_capacity *sum, struct pl_bytes name, bool g
         sum->table_halves += halves;
 }
 
+void pl_capacity_add_vector(struct pl_capacity *sum, struct pl_bytes name, uint32_t bytes)
+{
+    struct pl_index_capacity *place = place_of(sum, name, false, true);
+
+    if (place != NULL)
+        place->vector_bytes += bytes;
+}
+
 void pl_capacity_add(struct pl_capacity *sum, const struct pl_capacity *part)
 {
     sum->table_halves += part->table_halves;
     sum->writes = part->writes;
-    for (uint32_t i = 0; i < part->index_count; i++)
-        pl_capacity_add_index(sum, part->indexes[i].name, part->indexes[i].global, part->indexes[i].halves);
+    for (uint32_t i = 0; i < part->index_count; i++) {
+        const struct pl_index_capacity *index = &part->indexes[i];
+
+        if (index->vector_bytes > 0)
+            pl_capacity_add_vector(sum, index->name, index->vector_bytes);
+        else
+            pl_capacity_add_index(sum, index->name, index->global, index->halves);
+    }
 }
 
 int pl_capacity_keep(struct pl_capacity *capacity, struct pl_arena *arena)

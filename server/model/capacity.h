@@ -8,13 +8,18 @@
  * Capacity as DynamoDB counts it, in half units so that an
  * eventually consistent read (0.5 for 4 KB) is a whole number.
  */
-enum { PL_READ_UNIT_BYTES = 4096, PL_WRITE_UNIT_BYTES = 1024, PL_CAPACITY_INDEXES_MAX = 25 };
+enum { PL_READ_UNIT_BYTES = 4096, PL_WRITE_UNIT_BYTES = 1024, PL_VECTOR_REQUEST_BYTES_MIN = 1024 };
+
+/* Of the indexes that cost units, and of those together with vector indexes. */
+enum { PL_CAPACITY_CHARGED_MAX = 25, PL_CAPACITY_INDEXES_MAX = 30 };
 
 enum pl_capacity_report { PL_CAPACITY_NONE, PL_CAPACITY_TOTAL, PL_CAPACITY_INDEXES };
 
 struct pl_index_capacity {
     struct pl_bytes name; /* the table's; good while the operation holds its table */
     bool global;
+    uint32_t
+        vector_bytes; /* written to a vector index, which has no `halves`. Only DynamoDB's API gets these */
     uint64_t halves;
 };
 
@@ -37,6 +42,9 @@ uint64_t pl_capacity_write(uint64_t before_bytes, uint64_t after_bytes);
  * is right in any case.
  */
 void pl_capacity_add_index(struct pl_capacity *sum, struct pl_bytes name, bool global, uint64_t halves);
+
+/** Add bytes that were written to a vector index. Without a place in the list they are dropped. */
+void pl_capacity_add_vector(struct pl_capacity *sum, struct pl_bytes name, uint32_t bytes);
 
 /** Add what `part` holds, for whichever table. */
 void pl_capacity_add(struct pl_capacity *sum, const struct pl_capacity *part);

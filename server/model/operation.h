@@ -173,7 +173,10 @@ struct pl_asked {
         struct pl_bytes update_text;
         struct pl_bytes lua_source; /* CALL: see pl_operation_is_eval() */
     };
-    struct pl_bytes projection_text;
+    union {
+        struct pl_bytes projection_text;
+        struct pl_bytes answer_form; /* TRANSACT_WRITE: see pl_transaction_digest(). Older nodes ignore it */
+    };
     struct pl_bytes key_condition_text; /* QUERY */
     struct pl_bytes filter_text;        /* QUERY, SCAN, SEARCH */
 

@@ -148,6 +148,16 @@ const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *in
     return pl_key_schema_find(&index->keys, name);
 }
 
+bool pl_index_projects(const struct pl_index *index, const struct pl_key_schema *table_keys,
+                       struct pl_bytes name)
+{
+    for (uint32_t i = 0; i < index->name_count; i++)
+        if (pl_bytes_equal(index->names[i], name))
+            return true;
+    return index->projection == PL_PROJECT_ALL || index->projection == PL_PROJECT_FUNCTION ||
+           pl_key_schema_has(table_keys, name) || pl_index_find_attribute(index, name) != NULL;
+}
+
 static void mark_optional(const struct pl_table *table, struct pl_key_attribute *attributes, uint8_t count)
 {
     for (uint8_t i = 0; i < count; i++)

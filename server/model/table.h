@@ -126,6 +126,10 @@ static inline bool pl_index_is_local(const struct pl_index *index)
 /** The key attribute of that name, or the filter attribute of a vector or text index. NULL when there is none. */
 const struct pl_key_attribute *pl_index_find_attribute(const struct pl_index *index, struct pl_bytes name);
 
+/** Does the index project this attribute? `table_keys` are those of its table. A computed index may hold any. */
+bool pl_index_projects(const struct pl_index *index, const struct pl_key_schema *table_keys,
+                       struct pl_bytes name);
+
 /**
  * A *refill* rebuilds a local index in place while it cannot be read, as after a change of its projection. Until then each
  * entry may be of any earlier projection, computed or not. A unique index keeps the counts of its values that way.

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/transaction.h"
 
+#include "model/expr/wire.h"
+
+#include <stdio.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL        /* for a state on the stack */
 #define XXH_NO_INLINE_HINTS 1 /* GCC cannot follow them at -Og */
@@ -47,6 +50,25 @@ int pl_transaction_check_token(struct pl_bytes token, struct pl_reason *why)
                                        "Member must have length less than or equal to %d",
                              (int)token.len, token.data, PL_TRANSACTION_TOKEN_MAX);
     return 0;
+}
+
+/* The control character keeps these apart from the tokens that programs choose. */
+static const char implied_mark[] = "\037sdk";
+
+struct pl_bytes pl_transaction_implied_token(struct pl_bytes id, struct pl_arena *arena)
+{
+    XXH128_hash_t hash = XXH3_128bits(id.data, id.len);
+    char token[PL_TRANSACTION_TOKEN_MAX + 1];
+
+    snprintf(token, sizeof token, "%s%016llx%016llx", implied_mark, (unsigned long long)hash.high64,
+             (unsigned long long)hash.low64);
+    return pl_arena_copy(arena, pl_str(token));
+}
+
+bool pl_transaction_stores_token(const struct pl_operation *op)
+{
+    return op->asked.token.data != NULL &&
+           (op->child_count > 0 || !pl_bytes_has_prefix(op->asked.token, pl_str(implied_mark)));
 }
 
 static uint64_t placeholder_bytes(const struct pl_expr_params *params)
@@ -144,21 +166,53 @@ static int add_child(XXH3_state_t *state, const struct pl_operation *child)
     return 0;
 }
 
-int pl_transaction_digest(const struct pl_operation *op, struct pl_digest *out)
+/* The wire form of a statement's trees has only their meaning. */
+static int add_trees(XXH3_state_t *state, const struct pl_operation *child)
 {
+    struct pl_buf trees = { 0 };
+    int rc;
+
+    if (child->plan.update != NULL)
+        pl_wire_put_update(&trees, child->plan.update);
+    if (child->plan.condition != NULL)
+        pl_wire_put_condition(&trees, child->plan.condition);
+    add_text(state, pl_buf_view(&trees));
+    rc = pl_buf_status(&trees);
+    pl_buf_deinit(&trees);
+    return rc;
+}
+
+static int make_digest(const struct pl_operation *op, bool as_release_7, struct pl_digest *out)
+{
+    bool has_statements = op->asked.statements.len > 0;
     XXH3_state_t state;
     XXH128_hash_t hash;
     int rc = 0;
 
     XXH3_128bits_reset(&state);
-    if (op->asked.statements.len > 0)
+    if (!as_release_7)
+        add_text(&state, op->asked.answer_form);
+    else if (has_statements)
         add_text(&state, op->asked.statements);
-    for (uint32_t i = 0; i < op->child_count && rc == 0; i++)
+    for (uint32_t i = 0; i < op->child_count && rc == 0; i++) {
         rc = add_child(&state, &op->children[i]);
+        if (rc == 0 && has_statements && !as_release_7)
+            rc = add_trees(&state, &op->children[i]);
+    }
     hash = XXH3_128bits_digest(&state);
     if (rc == 0)
         *out = (struct pl_digest){ .high = hash.high64, .low = hash.low64 };
     return rc;
+}
+
+int pl_transaction_digest(const struct pl_operation *op, struct pl_digest *out)
+{
+    return make_digest(op, op->asked.answer_form.len == 0, out);
+}
+
+int pl_transaction_digest_of_release_7(const struct pl_operation *op, struct pl_digest *out)
+{
+    return make_digest(op, true, out);
 }
 
 /* ---- the reply -------------------------------------------------------------------------------------- */

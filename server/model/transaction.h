@@ -26,11 +26,21 @@ int pl_transaction_check_token(struct pl_bytes token, struct pl_reason *why);
 /** The size of the request in `op`'s children: items, keys, expressions and the values of their placeholders. */
 uint64_t pl_transaction_request_bytes(const struct pl_operation *op);
 
+/** The token for the id that an SDK gives to all attempts of a CALL. It lives in `arena`, and has no data without memory. */
+struct pl_bytes pl_transaction_implied_token(struct pl_bytes id, struct pl_arena *arena);
+
+/** Does the commit of `op`, which has run, store a token? An implied one is stored only together with writes. */
+bool pl_transaction_stores_token(const struct pl_operation *op);
+
 /**
- * A digest by which this request differs from another one under the same token. It does not depend on the
- * capacity report, nor on the order in which placeholders were given.
+ * A digest by which a prepared TRANSACT_WRITE differs from another one under the same token. It does not depend on the order of
+ * placeholders. A request of DynamoDB's API has an `answer_form`, which names the members that shape its answer. Then those count
+ * too, and statements count by their meaning. Storing such a digest needs PL_FEATURE_RELEASE_8. PL_ENOMEM.
  */
 int pl_transaction_digest(const struct pl_operation *op, struct pl_digest *out);
+
+/** The digest that 0.7.0 stores, which ignores `answer_form`, and has the JSON text of statements. */
+[[nodiscard]] int pl_transaction_digest_of_release_7(const struct pl_operation *op, struct pl_digest *out);
 
 /** "None", "ConditionalCheckFailed", "ValidationError", ...: the code of a child's reply among the reasons. */
 struct pl_bytes pl_transaction_reason_code(int rc);

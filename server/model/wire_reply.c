@@ -150,15 +150,20 @@ static void take_sentence(struct pl_wire_reader *r, void *field)
     *(struct pl_reason **)field = why;
 }
 
+/* The kind of an index is 0 if it is local, and 1 if it is global. This one needs PL_FEATURE_RELEASE_8. */
+enum { VECTOR_INDEX = 2 };
+
 static void put_indexes(struct pl_buf *out, const void *field)
 {
     const struct pl_capacity *capacity = pl_container_of(field, const struct pl_capacity, indexes);
 
     pl_wire_put_number(out, capacity->index_count);
     for (uint32_t i = 0; i < capacity->index_count; i++) {
-        pl_wire_put_bytes(out, capacity->indexes[i].name);
-        pl_wire_put_number(out, capacity->indexes[i].global);
-        pl_wire_put_number(out, capacity->indexes[i].halves);
+        const struct pl_index_capacity *index = &capacity->indexes[i];
+
+        pl_wire_put_bytes(out, index->name);
+        pl_wire_put_number(out, index->vector_bytes > 0 ? VECTOR_INDEX : index->global);
+        pl_wire_put_number(out, index->vector_bytes > 0 ? index->vector_bytes : index->halves);
     }
 }
 
@@ -171,10 +176,13 @@ static void take_indexes(struct pl_wire_reader *r, void *field)
     capacity->indexes = pl_wire_alloc(r, PL_CAPACITY_INDEXES_MAX, sizeof *capacity->indexes);
     for (; capacity->indexes != NULL && capacity->index_count < count; capacity->index_count++) {
         struct pl_index_capacity *index = &capacity->indexes[capacity->index_count];
+        uint64_t kind;
 
         index->name = pl_wire_take_text(r);
-        index->global = pl_wire_take_number(r, 1) != 0;
-        index->halves = pl_wire_take_number(r, UINT64_MAX);
+        kind = pl_wire_take_number(r, VECTOR_INDEX);
+        index->global = kind == 1;
+        index->vector_bytes = kind == VECTOR_INDEX ? (uint32_t)pl_wire_take_number(r, UINT32_MAX) : 0;
+        index->halves = kind == VECTOR_INDEX ? 0 : pl_wire_take_number(r, UINT64_MAX);
     }
 }
 

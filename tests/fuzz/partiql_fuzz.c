@@ -60,7 +60,8 @@ static void put_to(struct trial *t, const struct pl_key_schema *keys)
     struct pl_partiql_walk reads;
     struct pl_item out, checked;
 
-    if (accepted(t, pl_partiql_walk(&t->statement, keys, &t->arena, &reads, &t->why)) && reads.filter != NULL)
+    if (accepted(t, pl_partiql_walk(&t->statement, keys, NULL, &t->arena, &reads, &t->why)) &&
+        reads.filter != NULL)
         (void)pl_condition_test(reads.filter, &t->item);
     if (accepted(t, pl_partiql_target(&t->statement, keys, &t->arena, &target, &t->why))) {
         check(pl_item_check(target.item.bytes, &checked) == 0);

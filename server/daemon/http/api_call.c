@@ -9,10 +9,27 @@
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/failure.h"
 #include "protocol/dynamo/simple_get.h"
+#include "protocol/http/sigv4.h"
 
 static struct pl_router *router_of(const struct pl_api_call *call)
 {
     return call->guest == NULL ? call->loop->router : pl_attachment_router(call->guest->attachment);
+}
+
+/* A node or a cache that sends a call on has checked its regions. */
+bool pl_api_call_is_signed_for(const void *http_head, struct pl_bytes region)
+{
+    struct pl_buf words = { 0 }, signer = { 0 };
+    bool is_signed = http_head == NULL || pl_http_find(http_head, pl_str("x-perilune-cache")).data != NULL;
+
+    if (!is_signed && pl_sigv4_append_signer(http_head, &words, &signer) == 0) {
+        const char *start = (const char *)memchr(signer.data, '/', signer.len) + 1;
+
+        is_signed = pl_bytes_equal(pl_bytes(start, (size_t)(signer.data + signer.len - start)), region);
+    }
+    pl_buf_deinit(&words);
+    pl_buf_deinit(&signer);
+    return is_signed;
 }
 
 static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
@@ -64,7 +81,7 @@ static bool is_for_leader(const struct pl_api_call *call)
     const struct pl_dynamo_request *dynamo = &call->dynamo;
 
     if (role == NULL || pl_role_lead_term(role) != 0 || call->outcome != PL_OUTCOME_UNCHANGED ||
-        dynamo->input == NULL || call->was_sent)
+        dynamo->input == NULL || call->was_sent || dynamo->names_other_region)
         return false;
     if (dynamo->access.key != NULL && dynamo->verdict != PL_DYNAMO_ALLOWED)
         return false; /* the leader does not check permissions */
@@ -307,6 +324,9 @@ static void run_in_engine(struct pl_api_call *call)
     if (answer_simple_get(call))
         return;
     context = context_of(call, call->asked.host);
+    context.invocation_id = call->asked.invocation_id;
+    context.is_signed_for = pl_api_call_is_signed_for;
+    context.sender = call->http_head;
     step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
     if (call->dynamo.verdict != PL_DYNAMO_UNDECIDED)
         pl_api_call_audit(call);

@@ -7,12 +7,16 @@
 #include "daemon/rpc/port.h"
 #include "protocol/dynamo/dynamo.h"
 
+struct pl_http_head;
+
 /** One call of DynamoDB's API whose signature is good, from its target and body to its answer. A client has sent it, or a node. */
 struct pl_api_call {
     /* The owner sets these. Views are lent until `done`; outside a cluster `head` and `host` only while the call begins. */
     struct pl_loop *loop;
     const struct pl_loop_guest *guest; /* where the call runs; NULL: at the loop's own node */
     struct pl_rpc_request asked;
+    const struct pl_http_head
+        *http_head;               /* the client's, while the call begins; NULL: a node has sent the call */
     const struct pl_link *client; /* as in struct pl_forward */
     struct pl_clock clock;
     bool deferrable; /* a GetItem may wait for the end of the turn */
@@ -38,6 +42,9 @@ struct pl_api_call {
 
 /** `done` is called exactly once: now, or when the call's operations are back. */
 void pl_api_call_run(struct pl_api_call *call);
+
+/** For `is_signed_for` of a struct pl_dynamo_context, whose `sender` is the call's `http_head`. */
+bool pl_api_call_is_signed_for(const void *http_head, struct pl_bytes region);
 
 /** The operation that was sent has its reply. */
 void pl_api_call_resume(struct pl_api_call *call);

@@ -187,6 +187,7 @@ static bool filter_page(struct pl_exchange *x)
     if (rc != 0 || next.len == 0)
         return false;
     call->asked.body = next;
+    call->http_head = NULL;
     call->dynamo.access.key = NULL;
     if (call->loop->role != NULL)
         pl_rpc_client_hurry(&call->loop->meta->rpc_client);
@@ -306,7 +307,10 @@ static bool keep_head(struct pl_api_call *call)
 {
     call->asked.head = pl_arena_copy(&call->dynamo.arena, call->asked.head);
     call->asked.host = pl_arena_copy(&call->dynamo.arena, call->asked.host);
-    return call->asked.head.data != NULL && call->asked.host.data != NULL;
+    if (call->asked.invocation_id.len > 0)
+        call->asked.invocation_id = pl_arena_copy(&call->dynamo.arena, call->asked.invocation_id);
+    return call->asked.head.data != NULL && call->asked.host.data != NULL &&
+           (call->asked.invocation_id.len == 0 || call->asked.invocation_id.data != NULL);
 }
 
 /* This tells a cache which database has answered, and that the node knows what a fill is. */
@@ -335,6 +339,9 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
                                            .account = options->settings.account,
                                            .is_fill = pl_http_has(&x->head, PL_HTTP_X_PERILUNE_FILL),
                                            .table_delay_ms = (uint32_t)options->settings.table_delay_ms };
+    if (pl_dynamo_uses_invocation_id(target))
+        call->asked.invocation_id = pl_http_find(&x->head, pl_str("amz-sdk-invocation-id"));
+    call->http_head = &x->head;
     if (call->asked.is_fill && call->loop->options.node != NULL)
         write_database(x);
     call->clock = options->clock;

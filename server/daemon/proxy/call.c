@@ -35,7 +35,9 @@ static struct pl_dynamo_context context_of(const struct pl_api_call *call)
                                        .region = call->asked.region,
                                        .account = call->asked.account,
                                        .endpoint = call->asked.host,
-                                       .partition_count = 1 };
+                                       .partition_count = 1,
+                                       .is_signed_for = pl_api_call_is_signed_for,
+                                       .sender = call->http_head };
 }
 
 static struct pl_dynamo_request *request_of(const struct run *run)
@@ -210,6 +212,7 @@ static void pass(struct run *run, bool is_write)
     pl_cache_count_passed(run->thread->cache);
     run->sent = (struct pl_origin_call){ .call = request_of(run)->call,
                                          .body = run->call->asked.body,
+                                         .invocation_id = run->call->asked.invocation_id,
                                          .is_write = is_write,
                                          .is_fill = !is_write && run->effect != PL_DYNAMO_OTHER_READ,
                                          .leader = leader_of(run),
@@ -382,8 +385,8 @@ static void tables_loaded(struct pl_proxy_task *task)
 }
 
 /*
- * The wording of an error depends on the table, so the origin gets such a request too. An error with a type of its own is
- * about the ARN of another account, which the client's permissions do not cover.
+ * The wording of an error depends on the table, so the origin gets such a request too. It never gets one for the table of another
+ * account, which the client's permissions do not cover.
  */
 static void begin_operation(struct run *run, const struct pl_dynamo_context *context)
 {
@@ -392,7 +395,9 @@ static void begin_operation(struct run *run, const struct pl_dynamo_context *con
          is_write = run->effect == PL_DYNAMO_ITEM_WRITE;
 
     run->task.run = tables_loaded;
-    if (run->effect == PL_DYNAMO_ENDPOINT_READ || request->error_type != NULL) {
+    if (request->names_other_account && is_valid)
+        pl_dynamo_fail(request, PL_EDENIED, &(struct pl_reason){ "Access is denied" });
+    if (run->effect == PL_DYNAMO_ENDPOINT_READ || request->names_other_account) {
         answer(run);
     } else if (is_valid && !is_write) {
         read_cached(run, &run->task);

@@ -583,6 +583,9 @@ static void write_call(struct connection *c, const struct pl_origin_call *call)
                         pl_clock_wall_ms(&clock), out);
     if (!call->is_fill && !c->has_identified && origin->thread->proxy->identity.address_count > 1)
         pl_proxy_name_database(origin->thread->proxy, out);
+    if (call->invocation_id.len > 0)
+        pl_buf_append_format(out, "amz-sdk-invocation-id: %.*s\r\n", (int)call->invocation_id.len,
+                             call->invocation_id.data);
     pl_buf_append_format(out, "Content-Length: %zu\r\nX-Perilune-Cache: 1\r\n%s\r\n", call->body.len,
                          call->is_fill ? "X-Perilune-Fill: 1\r\n" : "");
     pl_buf_append_bytes(out, call->body);

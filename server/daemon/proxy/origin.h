@@ -38,6 +38,7 @@ struct pl_origin_answer {
 struct pl_origin_call {
     const struct pl_dynamo_call *call;
     struct pl_bytes body;
+    struct pl_bytes invocation_id; /* of the client's SDK; empty: none */
     bool is_write;
     bool is_fill;    /* a Perilune origin reads its newest state */
     bool is_probe;   /* a ListTables of the cache's own, so an error is no client's mistake */

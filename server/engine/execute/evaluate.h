@@ -27,6 +27,7 @@ struct pl_trusted_clock;
 struct pl_evaluator {
     struct pl_write_view view;
     uint32_t partition_count;
+    pl_feature_set features;               /* of the database when the turn began */
     struct pl_sequences *sequences;        /* of the partitions' stream records */
     uint64_t run;                          /* marks the lists of global tables (model/region_request.h) */
     struct pl_clock clock;                 /* for the expiry of items and the capacity of the table */

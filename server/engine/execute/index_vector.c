@@ -139,3 +139,96 @@ int pl_vector_entry_of(const struct pl_index_work *work, const struct pl_index *
     pl_buf_deinit(&scratch);
     return rc;
 }
+
+/* ---- capacity --------------------------------------------------------------------------------------- */
+
+static uint32_t float_bytes(const struct pl_index *index)
+{
+    return index->vector->dimensions * (uint32_t)sizeof(float);
+}
+
+uint32_t pl_vector_projected_bytes(const struct pl_table *table, const struct pl_index *index,
+                                   struct pl_item item)
+{
+    struct pl_bytes name;
+    struct pl_value value;
+    uint64_t bytes = 0;
+
+    while (pl_attribute_take(&item.bytes, &name, &value))
+        if (!pl_bytes_equal(name, index->vector->attribute) && pl_index_projects(index, &table->keys, name))
+            bytes += name.len + pl_value_size_bytes(value);
+    return (uint32_t)bytes;
+}
+
+/* Several indexes may read one attribute. */
+static bool is_first_of_attribute(const struct pl_table *table, const struct pl_index *index)
+{
+    for (const struct pl_index *at = table->indexes; at < index; at++)
+        if (at->vector != NULL && pl_bytes_equal(at->vector->attribute, index->vector->attribute))
+            return false;
+    return true;
+}
+
+uint64_t pl_vector_charged_bytes(const struct pl_table *table, struct pl_item item)
+{
+    uint64_t bytes = item.size_bytes;
+    struct pl_value list;
+
+    for (const struct pl_index *at = table->indexes; at != NULL && at < table->indexes + table->index_count;
+         at++)
+        if (at->vector != NULL && is_first_of_attribute(table, at) &&
+            pl_item_find(item, at->vector->attribute, &list) && list.type == PL_TYPE_L &&
+            pl_value_count(list) == at->vector->dimensions)
+            bytes = bytes - pl_value_size_bytes(list) + float_bytes(at);
+    return bytes;
+}
+
+/* 0: the item is not in the index. */
+static uint32_t entry_bytes(const struct pl_table *table, const struct pl_index *index,
+                            const struct pl_item *item)
+{
+    float vector[PL_VECTOR_DIMENSIONS_MAX];
+
+    if (item == NULL || pl_floats_from_indexed(index, *item, vector) != 0)
+        return 0;
+    return pl_vector_projected_bytes(table, index, *item) + (uint32_t)index->vector->attribute.len +
+           float_bytes(index);
+}
+
+static bool take_projected(const struct pl_table *table, const struct pl_index *index, struct pl_bytes *rest,
+                           struct pl_bytes *name, struct pl_value *value)
+{
+    while (pl_attribute_take(rest, name, value))
+        if (pl_bytes_equal(*name, index->vector->attribute) || pl_index_projects(index, &table->keys, *name))
+            return true;
+    return false;
+}
+
+/* Both projections have the same size, so neither can end early if the rest is equal. */
+static bool project_alike(const struct pl_table *table, const struct pl_index *index, struct pl_item a,
+                          struct pl_item b)
+{
+    struct pl_bytes name_a, name_b;
+    struct pl_value in_a, in_b;
+
+    while (take_projected(table, index, &a.bytes, &name_a, &in_a))
+        if (!take_projected(table, index, &b.bytes, &name_b, &in_b) || !pl_bytes_equal(name_a, name_b) ||
+            !pl_value_equal(in_a, in_b))
+            return false;
+    return true;
+}
+
+void pl_vector_report_write(const struct pl_table *table, const struct pl_item *before,
+                            const struct pl_item *after, struct pl_capacity *out)
+{
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct pl_index *index = &table->indexes[i];
+        uint32_t old_bytes = index->vector != NULL ? entry_bytes(table, index, before) : 0;
+        uint32_t new_bytes = index->vector != NULL ? entry_bytes(table, index, after) : 0;
+        uint32_t bytes = new_bytes > old_bytes ? new_bytes : old_bytes;
+
+        if (bytes > 0 && (old_bytes != new_bytes || !project_alike(table, index, *before, *after)))
+            pl_capacity_add_vector(out, index->name,
+                                   bytes > PL_VECTOR_REQUEST_BYTES_MIN ? bytes : PL_VECTOR_REQUEST_BYTES_MIN);
+    }
+}

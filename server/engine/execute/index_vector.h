@@ -29,6 +29,17 @@ bool pl_vector_entry_is_same(const struct pl_index *index, struct pl_item a, str
 /** 0 if the index can take the item, or leaves it out. Otherwise PL_EINVALID, or PL_ENOMEM. */
 int pl_vector_entry_check(const struct pl_index *index, struct pl_item item, struct pl_reason *why);
 
+/** The size of what the index projects of an item, without the vector. */
+uint32_t pl_vector_projected_bytes(const struct pl_table *table, const struct pl_index *index,
+                                   struct pl_item item);
+
+/** The size for which the write of an item is charged. An indexed vector counts as its name and 4 bytes for each dimension. */
+uint64_t pl_vector_charged_bytes(const struct pl_table *table, struct pl_item item);
+
+/** Add DynamoDB's VectorWriteRequestBytes for each vector index whose projection changes. Either item may be NULL. */
+void pl_vector_report_write(const struct pl_table *table, const struct pl_item *before,
+                            const struct pl_item *after, struct pl_capacity *out);
+
 /** The prefix of a range. `tenant` is encoded, and empty if the index has none. */
 void pl_vector_range_start(struct pl_key *out, const struct pl_index *index, struct pl_bytes tenant,
                            uint16_t partition, uint32_t partition_count);

@@ -27,6 +27,10 @@ int pl_prepare_check_size(struct pl_operation *op)
 {
     if (op->name == PL_OP_PUT && op->asked.item.size_bytes > PL_ITEM_SIZE_MAX)
         return pl_prepare_refuse(op, PL_ITEM_SIZE_EXCEEDED);
+    /* DynamoDB measures every update. The text of a single one is not parsed yet, and is measured with its key. */
+    if (op->name == PL_OP_UPDATE && op->plan.update != NULL && !pl_prepare_names_causes(op) &&
+        pl_update_carried_bytes(op->plan.update) > PL_ITEM_SIZE_MAX)
+        return pl_prepare_refuse(op, PL_UPDATED_SIZE_EXCEEDED);
     return 0;
 }
 

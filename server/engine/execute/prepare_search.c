@@ -120,13 +120,8 @@ bool pl_prepare_search_returns(const struct pl_operation *op, struct pl_bytes na
 {
     const struct pl_index *index = op->plan.index;
 
-    if (pl_bytes_equal(name, index->vector->attribute))
-        return false;
-    for (uint32_t i = 0; i < index->name_count; i++)
-        if (pl_bytes_equal(index->names[i], name))
-            return true;
-    return index->projection == PL_PROJECT_ALL || pl_key_schema_has(&op->plan.table->keys, name) ||
-           pl_index_find_attribute(index, name) != NULL;
+    return !pl_bytes_equal(name, index->vector->attribute) &&
+           pl_index_projects(index, &op->plan.table->keys, name);
 }
 
 static int check_projection(struct pl_operation *op)

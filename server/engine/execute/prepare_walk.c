@@ -69,16 +69,7 @@ static const struct pl_key_schema *schema_read(const struct pl_operation *op)
 
 static bool index_holds(const struct pl_operation *op, struct pl_bytes name)
 {
-    const struct pl_index *index = op->plan.index;
-
-    if (index->projection == PL_PROJECT_ALL || index->projection == PL_PROJECT_FUNCTION)
-        return true;
-    if (pl_key_schema_has(&index->keys, name) || pl_key_schema_has(&op->plan.table->keys, name))
-        return true;
-    for (uint32_t i = 0; i < index->name_count; i++)
-        if (pl_bytes_equal(index->names[i], name))
-            return true;
-    return false;
+    return pl_index_projects(op->plan.index, &op->plan.table->keys, name);
 }
 
 static bool named_before(const struct pl_path_list *paths, uint32_t at)

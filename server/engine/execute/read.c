@@ -842,7 +842,7 @@ static int charge(struct walk *walk)
     used = pl_arena_alloc(&op->arena, sizeof *used);
     if (used == NULL)
         return PL_ENOMEM;
-    *used = (struct pl_index_capacity){ op->plan.index->name, op->plan.index->global, halves };
+    *used = (struct pl_index_capacity){ op->plan.index->name, op->plan.index->global, .halves = halves };
     op->reply.capacity.indexes = used;
     op->reply.capacity.index_count = 1;
     return 0;

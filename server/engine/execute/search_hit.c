@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/search_hit.h"
 
+#include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
 #include "model/record.h"
 #include "model/text/entry.h"
@@ -44,12 +45,19 @@ void pl_search_probe_init(const struct pl_operation *op, struct pl_probe *probe)
     pl_probe_init(probe, index->dimensions, index->distance);
 }
 
+/* Only DynamoDB's API compares doubles. The others keep all digits of a long id. */
+bool pl_search_matches(const struct pl_operation *op, struct pl_item item)
+{
+    return op->plan.filter == NULL ||
+           pl_condition_test_in_search(op->plan.filter, &item,
+                                       op->asked.params.literals ? NULL : &op->plan.index->keys);
+}
+
 bool pl_search_hit_score(const struct pl_operation *op, const struct pl_probe *probe, struct pl_hit *hit)
 {
     float vector[PL_VECTOR_DIMENSIONS_MAX];
 
-    if ((op->plan.filter != NULL && !pl_condition_test_without_nulls(op->plan.filter, &hit->item)) ||
-        pl_floats_from_indexed(op->plan.index, hit->item, vector) != 0)
+    if (!pl_search_matches(op, hit->item) || pl_floats_from_indexed(op->plan.index, hit->item, vector) != 0)
         return false;
     hit->score = pl_probe_score(probe, vector);
     hit->rank = probe->distance == PL_DISTANCE_DOT_PRODUCT ? -hit->score : hit->score;
@@ -127,6 +135,16 @@ static int add_snippets(const struct pl_operation *op, struct pl_hit *hit, struc
     return hit->snippets.bytes.data == NULL ? PL_ENOMEM : 0;
 }
 
+/* DynamoDB's API charges for the whole entry, which a projection would hide. */
+static int note_entry_bytes(const struct pl_operation *op, struct pl_hit *hit, struct pl_arena *scratch,
+                            struct pl_buf *bytes)
+{
+    if (op->asked.text != NULL || op->asked.report == PL_CAPACITY_NONE || op->asked.params.literals)
+        return 0;
+    return pl_hit_set_entry_bytes(hit, pl_vector_projected_bytes(op->plan.table, op->plan.index, hit->item),
+                                  scratch, bytes);
+}
+
 int pl_search_hit_project(const struct pl_operation *op, struct pl_hit *hit, struct pl_arena *scratch,
                           struct pl_buf *bytes)
 {
@@ -135,7 +153,7 @@ int pl_search_hit_project(const struct pl_operation *op, struct pl_hit *hit, str
     struct pl_builder b;
     int rc = op->asked.text != NULL && op->asked.text->snippet_count > 0
                  ? add_snippets(op, hit, scratch, bytes)
-                 : 0;
+                 : note_entry_bytes(op, hit, scratch, bytes);
 
     if (rc != 0)
         return rc;

@@ -18,6 +18,9 @@ int pl_search_hit_read(const struct pl_operation *op, struct pl_snapshot *snapsh
 
 void pl_search_probe_init(const struct pl_operation *op, struct pl_probe *probe);
 
+/** Does an item, or its entry in a vector index, meet the condition of the search? */
+bool pl_search_matches(const struct pl_operation *op, struct pl_item item);
+
 /** Set the score and the rank from `hit->item`. False: that item is not in the index, or does not meet the condition. */
 bool pl_search_hit_score(const struct pl_operation *op, const struct pl_probe *probe, struct pl_hit *hit);
 

@@ -25,6 +25,7 @@
 #include "engine/shard/ring/cross_group.h"
 #include "engine/shard/tokens.h"
 #include "engine/shard/upgrade.h"
+#include "model/transaction.h"
 
 /* Members accept each other's wall clocks within this distance. */
 enum { CLOCK_TOLERANCE_MS = 10000 };
@@ -45,7 +46,8 @@ bool pl_shard_grows(const struct pl_operation *op)
     case PL_OP_TRANSACT_WRITE:
     case PL_OP_CALL:
     case PL_OP_COMMIT:
-        grows = op->reply.result != NULL && op->asked.token.data != NULL; /* the token's record stores it */
+        grows =
+            op->reply.result != NULL && pl_transaction_stores_token(op); /* the token's record stores it */
         for (uint32_t i = 0; i < op->child_count && !grows; i++)
             grows = pl_shard_grows(&op->children[i]);
         return grows;

@@ -4,6 +4,7 @@
 #include "engine/execute/admission.h"
 #include "engine/execute/commit.h"
 #include "engine/execute/migration_record.h"
+#include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
@@ -11,6 +12,7 @@
 #include "engine/shard/ring/cross_group.h"
 #include "engine/shard/tokens.h"
 #include "model/token_home.h"
+#include "model/transaction.h"
 
 static int refresh_tables(struct pl_shard *shard, struct pl_operation *op)
 {
@@ -28,11 +30,22 @@ static void count_refusals(struct pl_shard *shard, const struct pl_operation *op
             shard->stats.conditions_failed++;
 }
 
+/* An older node that becomes the leader must recognize the repetition. */
+static int put_token(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found)
+{
+    bool is_upgraded = (pl_shard_catalog(shard)->features & PL_FEATURE_RELEASE_8) != 0;
+    int rc = is_upgraded || op->name != PL_OP_TRANSACT_WRITE
+                 ? 0
+                 : pl_transaction_digest_of_release_7(op, &op->plan.digest);
+
+    return rc != 0 ? rc : pl_shard_put_token(shard, op, found, &shard->transact.change);
+}
+
 /* The token's records are added to the same change, so both are written or neither. */
 static int commit(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found)
 {
     struct pl_buf *change = &shard->transact.change;
-    int rc = op->asked.token.data != NULL ? pl_shard_put_token(shard, op, found, change) : 0;
+    int rc = pl_transaction_stores_token(op) ? put_token(shard, op, found) : 0;
 
     if (rc == 0)
         rc = pl_buf_status(change);
@@ -60,6 +73,22 @@ static int repeat(struct pl_shard *shard, struct pl_operation *op, const struct 
     return 0;
 }
 
+static bool are_equal(struct pl_digest a, struct pl_digest b)
+{
+    return a.high == b.high && a.low == b.low;
+}
+
+static int check_same_request(const struct pl_operation *op, struct pl_digest stored)
+{
+    struct pl_digest older;
+    int rc;
+
+    if (are_equal(stored, op->plan.digest))
+        return 0;
+    rc = op->name == PL_OP_TRANSACT_WRITE ? pl_transaction_digest_of_release_7(op, &older) : PL_EMISMATCH;
+    return rc != 0 || are_equal(stored, older) ? rc : PL_EMISMATCH;
+}
+
 /* 1: the token is known, and the reply is complete. */
 static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_token_lookup *found)
 {
@@ -75,9 +104,9 @@ static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_toke
         return rc;
     if (!found->is_remembered)
         return pl_shard_check_room(shard, op);
-    if (token->digest.high != op->plan.digest.high || token->digest.low != op->plan.digest.low)
-        return PL_EMISMATCH;
-    rc = repeat(shard, op, token);
+    rc = check_same_request(op, token->digest);
+    if (rc == 0)
+        rc = repeat(shard, op, token);
     return rc != 0 ? rc : 1;
 }
 

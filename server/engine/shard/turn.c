@@ -7,6 +7,7 @@
 #include "engine/shard/archive/archive_log.h"
 #include "engine/shard/calls/direct.h"
 #include "engine/shard/calls/parked_calls.h"
+#include "engine/shard/catalog_state.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/dispatch.h"
 #include "engine/shard/health.h"
@@ -214,6 +215,7 @@ bool pl_shard_turn(struct pl_shard *shard)
     struct pl_turn_queue *queue = shard->queue;
     bool more = false;
 
+    shard->evaluator.features = pl_shard_catalog(shard)->features;
     if (!pl_shard_is_crowded(
             shard)) /* else the queued writes join the batch, or they would wait for another commit */
         pl_shard_seal(shard);

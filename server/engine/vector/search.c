@@ -71,11 +71,6 @@ static size_t count_candidates(const struct pl_search *search)
     return search->candidates.len / sizeof(struct candidate);
 }
 
-static bool matches(const struct pl_search *search, struct pl_item item)
-{
-    return search->op->plan.filter == NULL || pl_condition_test(search->op->plan.filter, &item);
-}
-
 static int add_candidate(struct pl_search *search, struct pl_item entry, double high)
 {
     struct candidate candidate = { .high = high };
@@ -187,7 +182,7 @@ static int visit_block(struct pl_search *search, const struct pl_vector_block *b
 
     for (uint32_t i = 0; i < block->count && rc == 0; i++) {
         if (!pl_probe_estimate(&search->probe, block->codes + i * code_bytes, threshold, &bounds) ||
-            !matches(search, pl_vector_block_entry(block, i)))
+            !pl_search_matches(search->op, pl_vector_block_entry(block, i)))
             continue;
         rc = add_candidate(search, pl_vector_block_entry(block, i), bounds.high);
         note_low(search, bounds.low);

@@ -132,6 +132,8 @@ struct subject {
     const uint32_t *marks;      /* offsets of attributes in the item's bytes */
     uint32_t mark_count;
     bool null_is_absent;
+    const struct pl_key_schema
+        *exact; /* not NULL: the numbers of all other attributes are compared as doubles */
 };
 
 static uint32_t set_marks(struct pl_bytes attributes, uint32_t marks[MARKS_MAX])
@@ -192,24 +194,20 @@ static void set_number(struct result *result, uint32_t count)
                                        .whole = pl_bytes(result->number, 2 + len) };
 }
 
-static uint32_t character_count(struct pl_bytes text)
+static uint32_t count_utf16_units(struct pl_bytes text)
 {
     uint32_t count = 0;
 
     for (size_t i = 0; i < text.len; i++)
-        count += ((unsigned char)text.data[i] & 0xC0) != 0x80;
+        count += (((unsigned char)text.data[i] & 0xC0) != 0x80) + ((unsigned char)text.data[i] >= 0xF0);
     return count;
 }
 
-/*
- * The size of a string is its number of characters (Unicode code points). DynamoDB's documentation does not
- * say which unit it counts.
- */
 static bool size_of(struct pl_value value, struct result *out)
 {
     switch (value.type) {
     case PL_TYPE_S:
-        set_number(out, character_count(value.payload));
+        set_number(out, count_utf16_units(value.payload));
         return true;
     case PL_TYPE_B:
         set_number(out, (uint32_t)value.payload.len);
@@ -252,12 +250,40 @@ static bool order_of(struct pl_value a, struct pl_value b, int *order)
     return true;
 }
 
+static double to_double(struct pl_value value)
+{
+    struct pl_number number = { 0 };
+    bool is_exact;
+
+    (void)pl_number_decode(value.payload, &number); /* it was checked when it was read */
+    return pl_number_to_double(&number, &is_exact);
+}
+
+/* True if the test `node` takes two numbers for the same although they may differ. */
+static bool are_one_double(const struct pl_expr_node *node, const struct subject *subject, struct pl_value a,
+                           struct pl_value b)
+{
+    constexpr size_t short_bytes =
+        10; /* of an encoding with 14 digits, which no other such number shares a double with */
+
+    if (subject->exact == NULL || a.type != PL_TYPE_N || b.type != PL_TYPE_N ||
+        (a.payload.len <= short_bytes && b.payload.len <= short_bytes))
+        return false;
+    for (uint32_t i = 0; i < node->child_count; i++)
+        if (node->children[i]->kind == PL_EXPR_NODE_PATH &&
+            pl_key_schema_has(subject->exact, node->children[i]->path->steps[0].name))
+            return false;
+    return to_double(a) == to_double(b);
+}
+
 static bool compare(const struct pl_expr_node *node, const struct subject *subject)
 {
     struct result left, right;
     bool both = compute(node->children[0], subject, &left) && compute(node->children[1], subject, &right);
     int order;
 
+    if (both && are_one_double(node, subject, left.value, right.value))
+        right.value = left.value;
     /* A missing attribute equals nothing, not even another missing one. */
     if (node->kind == PL_EXPR_NODE_NE)
         return !both || !pl_value_equal(left.value, right.value);
@@ -286,7 +312,9 @@ static bool between(const struct pl_expr_node *node, const struct subject *subje
 
     return compute(node->children[0], subject, &value) && compute(node->children[1], subject, &low) &&
            compute(node->children[2], subject, &high) && order_of(value.value, low.value, &above) &&
-           order_of(value.value, high.value, &below) && above >= 0 && below <= 0;
+           order_of(value.value, high.value, &below) &&
+           (above >= 0 || are_one_double(node, subject, value.value, low.value)) &&
+           (below <= 0 || are_one_double(node, subject, value.value, high.value));
 }
 
 static bool in(const struct pl_expr_node *node, const struct subject *subject)
@@ -296,7 +324,9 @@ static bool in(const struct pl_expr_node *node, const struct subject *subject)
     if (!compute(node->children[0], subject, &value))
         return false;
     for (uint32_t i = 1; i < node->child_count; i++) {
-        if (compute(node->children[i], subject, &other) && pl_value_equal(value.value, other.value))
+        if (compute(node->children[i], subject, &other) &&
+            (pl_value_equal(value.value, other.value) ||
+             are_one_double(node, subject, value.value, other.value)))
             return true;
     }
     return false;
@@ -389,7 +419,7 @@ static bool test_with_marks(const struct pl_expr_node *root, const struct pl_ite
     uint32_t marks[MARKS_MAX];
     uint32_t count = set_marks(item->bytes, marks);
 
-    return test(root, &(struct subject){ item, marks, count });
+    return test(root, &(struct subject){ .item = item, .marks = marks, .mark_count = count });
 }
 
 bool pl_condition_test(const struct pl_condition *condition, const struct pl_item *item)
@@ -399,7 +429,8 @@ bool pl_condition_test(const struct pl_condition *condition, const struct pl_ite
     return test(condition->root, &(struct subject){ .item = item });
 }
 
-bool pl_condition_test_without_nulls(const struct pl_condition *condition, const struct pl_item *item)
+bool pl_condition_test_in_search(const struct pl_condition *condition, const struct pl_item *item,
+                                 const struct pl_key_schema *exact)
 {
-    return test(condition->root, &(struct subject){ .item = item, .null_is_absent = true });
+    return test(condition->root, &(struct subject){ .item = item, .null_is_absent = true, .exact = exact });
 }

@@ -88,8 +88,12 @@ int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, st
  */
 bool pl_condition_test(const struct pl_condition *condition, const struct pl_item *item);
 
-/** The same, but a null counts as absent for attribute_exists and attribute_not_exists, as in the entries of a vector index. */
-bool pl_condition_test_without_nulls(const struct pl_condition *condition, const struct pl_item *item);
+/**
+ * The same for a vector index, where a null counts as absent for attribute_exists and attribute_not_exists. Unless `exact` is NULL,
+ * numbers are compared as doubles, except those of the attributes in it.
+ */
+bool pl_condition_test_in_search(const struct pl_condition *condition, const struct pl_item *item,
+                                 const struct pl_key_schema *exact);
 
 struct pl_path_list pl_condition_paths(const struct pl_condition *condition);
 
@@ -159,7 +163,7 @@ struct pl_path_list pl_update_targets(const struct pl_update *update);
  * or removed.
  */
 const struct pl_value *pl_update_constant(const struct pl_update *update, uint32_t i);
-/** What its SETs carry: the names of the attributes that they set, and every value in them, each time it is used. */
+/** What its SETs and ADDs carry: all names in the paths that they write, and every value in them, each time it is used. */
 uint64_t pl_update_carried_bytes(const struct pl_update *update);
 /** True when the update creates a missing item: it has a SET or an ADD. */
 bool pl_update_creates(const struct pl_update *update);

@@ -48,9 +48,10 @@ struct pl_expr_lexer {
     struct pl_bytes text;
     size_t at; /* behind `current` */
     struct pl_expr_token previous, current;
+    bool splits_zeros; /* as DynamoDB does: 01 is the tokens 0 and 1 */
 };
 
-void pl_expr_lexer_init(struct pl_expr_lexer *lexer, struct pl_bytes text);
+void pl_expr_lexer_init(struct pl_expr_lexer *lexer, struct pl_bytes text, bool splits_zeros);
 void pl_expr_lexer_advance(struct pl_expr_lexer *lexer);
 /** The token after the current one. */
 struct pl_expr_token pl_expr_lexer_peek(const struct pl_expr_lexer *lexer);

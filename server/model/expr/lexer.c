@@ -76,8 +76,9 @@ static struct pl_expr_token placeholder(struct pl_bytes text, size_t at)
 }
 
 /* The token at or after `at`. */
-static struct pl_expr_token scan(struct pl_bytes text, size_t at)
+static struct pl_expr_token scan(const struct pl_expr_lexer *lexer, size_t at)
 {
+    struct pl_bytes text = lexer->text;
     char c;
 
     while (at < text.len && is_space(text.data[at]))
@@ -89,7 +90,8 @@ static struct pl_expr_token scan(struct pl_bytes text, size_t at)
     if (is_letter(c))
         return token(PL_EXPR_TOKEN_WORD, text, at, word_end(text, at));
     if (is_digit(c))
-        return token(PL_EXPR_TOKEN_DIGITS, text, at, digits_end(text, at));
+        return token(PL_EXPR_TOKEN_DIGITS, text, at,
+                     c == '0' && lexer->splits_zeros ? at + 1 : digits_end(text, at));
     if (c == '#' || c == ':')
         return placeholder(text, at);
     if (sign_length(text, at) != 0)
@@ -102,10 +104,10 @@ static size_t token_end(const struct pl_expr_lexer *lexer, struct pl_expr_token 
     return (size_t)(of.text.data - lexer->text.data) + of.text.len;
 }
 
-void pl_expr_lexer_init(struct pl_expr_lexer *lexer, struct pl_bytes text)
+void pl_expr_lexer_init(struct pl_expr_lexer *lexer, struct pl_bytes text, bool splits_zeros)
 {
-    *lexer = (struct pl_expr_lexer){ .text = text };
-    lexer->current = scan(text, 0);
+    *lexer = (struct pl_expr_lexer){ .text = text, .splits_zeros = splits_zeros };
+    lexer->current = scan(lexer, 0);
     lexer->at = token_end(lexer, lexer->current);
     lexer->previous = (struct pl_expr_token){ .text = pl_bytes(text.data, 0) };
 }
@@ -113,13 +115,13 @@ void pl_expr_lexer_init(struct pl_expr_lexer *lexer, struct pl_bytes text)
 void pl_expr_lexer_advance(struct pl_expr_lexer *lexer)
 {
     lexer->previous = lexer->current;
-    lexer->current = scan(lexer->text, lexer->at);
+    lexer->current = scan(lexer, lexer->at);
     lexer->at = token_end(lexer, lexer->current);
 }
 
 struct pl_expr_token pl_expr_lexer_peek(const struct pl_expr_lexer *lexer)
 {
-    return scan(lexer->text, lexer->at);
+    return scan(lexer, lexer->at);
 }
 
 void pl_expr_lexer_stretch(struct pl_expr_lexer *lexer, size_t len)

@@ -115,7 +115,7 @@ int pl_expr_parser_init(struct pl_expr_parser *p, struct pl_expr_params *params,
         return pl_expr_parser_fail(p, "The expression can not be empty;");
     if (text.len > text_max)
         return pl_expr_parser_fail(p, SIZE_SENTENCE, text.len);
-    pl_expr_lexer_init(&p->lexer, text);
+    pl_expr_lexer_init(&p->lexer, text, !params->literals);
     return 0;
 }
 

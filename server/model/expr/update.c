@@ -257,9 +257,13 @@ uint64_t pl_update_carried_bytes(const struct pl_update *update)
 {
     uint64_t bytes = 0;
 
-    for (uint32_t i = 0; i < update->action_count; i++)
-        if (update->actions[i].kind == PL_ACTION_SET)
-            bytes += update->actions[i].path->steps[0].name.len + carried_by(update->actions[i].value);
+    for (const struct pl_action *at = update->actions; at < update->actions + update->action_count; at++) {
+        if (at->kind != PL_ACTION_SET && at->kind != PL_ACTION_ADD)
+            continue;
+        bytes += carried_by(at->value);
+        for (uint32_t i = 0; i < at->path->step_count; i++)
+            bytes += at->path->steps[i].is_index ? 0 : at->path->steps[i].name.len;
+    }
     return bytes;
 }
 

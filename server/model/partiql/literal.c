@@ -14,14 +14,13 @@ struct literal {
 
 static void build(struct literal *l, const struct pl_partiql_term *term);
 
-/* Fail with "<what><name> under root.a[1]"; with a term, "... under key root.a[1]" and the term's position. */
-static void refuse(struct literal *l, const char *what, struct pl_bytes name,
-                   const struct pl_partiql_term *term)
+/* Fail with "<what><name><root>.a[1]", and with the position of `term` unless that is NULL. */
+static void refuse_under(struct literal *l, const char *what, struct pl_bytes name, const char *root,
+                         const struct pl_partiql_term *term)
 {
     struct pl_buf text = { 0 };
 
-    pl_buf_append_format(&text, "%s%.*s under %sroot", what, PL_PARTIQL_SHOWN(name),
-                         term != NULL ? "key " : "");
+    pl_buf_append_format(&text, "%s%.*s%s", what, PL_PARTIQL_SHOWN(name), root);
     for (uint32_t i = 0; i < l->step_count; i++)
         if (l->steps[i].is_index)
             pl_buf_append_format(&text, "[%u]", l->steps[i].index);
@@ -34,6 +33,12 @@ static void refuse(struct literal *l, const char *what, struct pl_bytes name,
     else
         pl_partiql_fail(l->p, "%.*s", PL_PARTIQL_SHOWN(text));
     pl_buf_deinit(&text);
+}
+
+static void refuse(struct literal *l, const char *what, struct pl_bytes name,
+                   const struct pl_partiql_term *term)
+{
+    refuse_under(l, what, name, term != NULL ? " under key root" : " under root", term);
 }
 
 static bool has_any(struct pl_bytes text, const char *characters)
@@ -127,11 +132,23 @@ static void build_list(struct literal *l, const struct pl_partiql_term *list)
     end(l);
 }
 
-/* False: the literal has failed. */
+static const char *type_of_key(const struct pl_partiql_term *key)
+{
+    if (digits_of(key) != NULL)
+        return ion_type(digits_of(key)->text);
+    return key->kind == PL_TERM_NULL      ? "NULL"
+           : key->kind == PL_TERM_BOOLEAN ? "BOOL"
+                                          : pl_partiql_term_name(key);
+}
+
+/* False: the literal has failed. A CALL never goes to DynamoDB, so its argument may be written like JSON. */
 static bool build_name(struct literal *l, const struct pl_partiql_term *name)
 {
-    if (name->kind != PL_TERM_STRING && (name->kind != PL_TERM_NAME || name->token.data[0] != '"'))
-        pl_partiql_fail_at(l->p, name->token, PL_PARTIQL_MALFORMED "Expected a name in quotes");
+    bool is_quoted_name = name->kind == PL_TERM_NAME && name->token.data[0] == '"';
+
+    if (name->kind != PL_TERM_STRING && !(is_quoted_name && l->p->syntax.verb == PL_PARTIQL_CALL))
+        refuse_under(l, "Tuple keys must be of type String. Actual type: ", pl_str(type_of_key(name)),
+                     " under root", name);
     if (l->p->rc == 0)
         pl_builder_name(&l->builder, name->text);
     return l->p->rc == 0;
@@ -158,6 +175,9 @@ static void build_set(struct literal *l, const struct pl_partiql_term *bag)
             pl_builder_set_string(&l->builder, at->text);
         else if (!strings && digits_of(at) != NULL)
             build_number(l, at, pl_builder_set_number);
+        else if (at != bag->first && at->kind == PL_TERM_NAME)
+            pl_partiql_fail_at(l->p, at->token, "Unsupported data type: %s under key root",
+                               pl_partiql_term_name(at));
         else
             pl_partiql_fail_at(
                 l->p, at->token,
@@ -197,7 +217,10 @@ static void build(struct literal *l, const struct pl_partiql_term *term)
         break;
     default:
         refuse(l, "Unsupported data type: ",
-               term->kind == PL_TERM_CALL ? term->text : pl_str(pl_partiql_term_name(term)), term);
+               term->kind == PL_TERM_CALL || (term->kind == PL_TERM_NAME && l->step_count == 0)
+                   ? term->text
+                   : pl_str(pl_partiql_term_name(term)),
+               term);
     }
 }
 

@@ -54,8 +54,9 @@ static const struct pl_partiql_term *term_on(const struct pl_partiql_planner *pl
 /* ---- several reads ---------------------------------------------------------------------------------- */
 
 struct order {
-    const struct pl_partiql_term *by_partition; /* NULL: partitions come as the statement lists them */
+    const struct pl_partiql_term *by_partition; /* NULL: partitions ascend */
     bool rows_descend;
+    bool defers_impossible;                                /* reads with an impossible filter come last */
     struct pl_value partitions[PL_PARTIQL_PARTITIONS_MAX]; /* as it lists them */
     uint32_t partition_count;
 };
@@ -95,12 +96,13 @@ static int compare(const void *left, const void *right, void *context)
     const struct pl_partiql_read *a = left, *b = right;
     const struct order *order = context;
 
+    if (order->defers_impossible && a->has_impossible_filter != b->has_impossible_filter)
+        return a->has_impossible_filter ? 1 : -1;
     if (a->partition_rank == b->partition_rank)
         return order->rows_descend ? pl_bytes_compare(b->low, a->low) : pl_bytes_compare(a->low, b->low);
-    if (order->by_partition == NULL)
-        return a->partition_rank < b->partition_rank ? -1 : 1;
-    return order->by_partition->descending ? pl_value_compare(partition_of(b), partition_of(a))
-                                           : pl_value_compare(partition_of(a), partition_of(b));
+    return order->by_partition != NULL && order->by_partition->descending
+               ? pl_value_compare(partition_of(b), partition_of(a))
+               : pl_value_compare(partition_of(a), partition_of(b));
 }
 
 static bool begins_before_end(const struct pl_partiql_read *a, const struct pl_partiql_read *b)
@@ -138,6 +140,10 @@ static int sort_reads(const struct pl_partiql_planner *planner, struct pl_partiq
     if (planner->statement->order != NULL && order.by_partition == NULL && order.partition_count > 1)
         return refuse(planner, "Must have hash key in ORDER BY clause when more than one hash key condition "
                                "specified in WHERE clause.");
+    for (uint32_t i = 0; i < walk->read_count; i++)
+        order.defers_impossible |= walk->reads[i].has_impossible_filter;
+    if (order.defers_impossible)
+        qsort_r(walk->reads, walk->read_count, sizeof *walk->reads, compare, &order);
     return 0;
 }
 

@@ -80,8 +80,13 @@ static void parse_unsupported(struct pl_partiql_parser *p, const char *clause)
     parse_list(p, &ignored, pl_partiql_parse_expression);
 }
 
+#define STAR_NOT_ALONE                                                                                       \
+    "Other expressions may not be present in the select list when '*' is used without dot notation."
+
 static struct pl_partiql_term *parse_column(struct pl_partiql_parser *p)
 {
+    if (pl_partiql_at(p, "*"))
+        return pl_partiql_fail_syntax(p, STAR_NOT_ALONE);
     if (pl_partiql_at(p, "FROM"))
         return pl_partiql_fail_syntax(
             p, "Expected identifier or an expression but found unexpected keyword 'from' in a select list.");
@@ -96,6 +101,8 @@ static void parse_columns(struct pl_partiql_parser *p)
         parse_unsupported(p, "VALUE");
     else if (!pl_partiql_skip(p, "*"))
         parse_list(p, &p->syntax.columns, parse_column);
+    else if (pl_partiql_at(p, ","))
+        pl_partiql_fail_syntax(p, STAR_NOT_ALONE);
 }
 
 /* No key is null, so NULLS changes nothing. */
@@ -235,7 +242,7 @@ static void parse_update_from(struct pl_partiql_parser *p)
 static void parse_delete(struct pl_partiql_parser *p)
 {
     pl_partiql_expect(p, "FROM", "Expected FROM after DELETE");
-    parse_list(p, &p->syntax.tables, parse_source);
+    parse_list(p, &p->syntax.tables, parse_updated_table);
     parse_where(p);
     parse_returning(p);
 }

@@ -78,6 +78,8 @@ struct pl_partiql_read {
     uint32_t condition_count;
     uint32_t partition_rank;   /* of its partition among those that the statement lists, from 0 */
     struct pl_bytes low, high; /* encoded sort keys, by all conditions: see pl_key_condition_range() */
+    bool
+        has_impossible_filter; /* on an attribute that the index lacks. Such reads come last, and are refused */
 };
 
 /** What a SELECT reads: a scan, or key reads in the order in which they are made. No two of them share a row. */
@@ -85,14 +87,13 @@ struct pl_partiql_walk {
     struct pl_partiql_read *reads;
     uint32_t read_count;         /* 0: a scan */
     struct pl_condition *filter; /* of the scan, or of every read; NULL: all rows are wanted */
-    bool
-        filter_beside_key; /* the partition key stands outside every OR: an index must hold what is filtered */
-    bool descending;       /* rows within a partition */
+    bool descending;             /* rows within a partition */
 };
 
-/** `keys` are those of the table or index that is read: one partition key attribute, at most one sort key. */
+/** `keys` are those of the table or index that is read: one partition key attribute, at most one sort key. `table` may be NULL if no index is read. */
 int pl_partiql_walk(const struct pl_partiql *statement, const struct pl_key_schema *keys,
-                    struct pl_arena *arena, struct pl_partiql_walk *out, struct pl_reason *why);
+                    const struct pl_table *table, struct pl_arena *arena, struct pl_partiql_walk *out,
+                    struct pl_reason *why);
 
 /** The one item of a write, or of a SELECT in a batch or a transaction. */
 struct pl_partiql_target {

@@ -43,6 +43,7 @@ struct bound {
 
 struct alternative {
     struct bound partition, sort, other_end;
+    bool has_impossible_filter;
 };
 
 /* The conditions that an alternative has not taken yet. Alternatives share the tail of this list. */
@@ -54,6 +55,8 @@ struct pending {
 struct plan {
     struct pl_partiql_planner planner;
     struct pl_partiql_walk *walk;
+    const struct pl_table *table;
+    const struct pl_index *index; /* NULL: the table is read */
     uint32_t read_capacity;
     bool filters;
     const struct pl_key_attribute
@@ -190,6 +193,7 @@ static int make_read(const struct pl_partiql_planner *planner, const struct alte
 {
     int rc = add_condition(read, planner->keys->partition, a->partition, planner->arena);
 
+    read->has_impossible_filter = a->has_impossible_filter;
     if (rc != 0 || a->sort.rule == NULL)
         return rc;
     rc = add_condition(read, planner->keys->sort, a->sort, planner->arena);
@@ -257,17 +261,29 @@ static int expand_bound(struct plan *plan, const struct alternative *a, const st
     return rc;
 }
 
+static bool index_lacks_any(const struct plan *plan, const struct pl_expr_node *node)
+{
+    for (uint32_t i = 0; i < node->child_count; i++)
+        if (index_lacks_any(plan, node->children[i]))
+            return true;
+    return node->kind == PL_EXPR_NODE_PATH &&
+           !pl_index_projects(plan->index, &plan->table->keys, node->path->steps[0].name);
+}
+
 static int expand_condition(struct plan *plan, const struct alternative *a, const struct pending *pending)
 {
     const struct pl_expr_node *node = pending->node;
     const struct pl_key_attribute *key = pl_partiql_key_under(node, plan->planner.keys, false);
+    struct alternative filtered;
 
     if (key != NULL && node->kind != PL_EXPR_NODE_OR && count_operands(node, PL_EXPR_NODE_PATH) < 2)
         return expand_bound(plan, a, pending, key == plan->planner.keys->partition);
     plan->filters = true;
     if (plan->filtered_key == NULL)
         plan->filtered_key = key;
-    return expand(plan, a, pending->next);
+    filtered = *a;
+    filtered.has_impossible_filter |= plan->index != NULL && index_lacks_any(plan, node);
+    return expand(plan, &filtered, pending->next);
 }
 
 /* Add a read for each alternative that begins as `a` and goes on with `pending`. */
@@ -290,14 +306,6 @@ static int expand(struct plan *plan, const struct alternative *a, const struct p
 }
 
 /* ---- the plan --------------------------------------------------------------------------------------- */
-
-static bool has_partition_key_outside_or(const struct pl_expr_node *node, const struct pl_key_schema *keys)
-{
-    if (node->kind == PL_EXPR_NODE_AND)
-        return has_partition_key_outside_or(node->children[0], keys) ||
-               has_partition_key_outside_or(node->children[1], keys);
-    return node->kind != PL_EXPR_NODE_OR && pl_partiql_key_under(node, keys, false) == keys->partition;
-}
 
 static int check_key_paths(const struct pl_partiql_planner *planner)
 {
@@ -326,16 +334,18 @@ static int plan_where(struct plan *plan, struct pl_expr_node *where)
             plan->planner.why, PL_EINVALID,
             "Filter Expression can only contain non-primary key attributes: Primary key attribute: %.*s",
             PL_PARTIQL_SHOWN(plan->filtered_key->name));
-    else
-        plan->walk->filter_beside_key = has_partition_key_outside_or(where, plan->planner.keys);
     return rc == SCAN || plan->filters ? pl_tree_condition(plan->planner.arena, where, &plan->walk->filter)
                                        : 0;
 }
 
 int pl_partiql_walk(const struct pl_partiql *statement, const struct pl_key_schema *keys,
-                    struct pl_arena *arena, struct pl_partiql_walk *out, struct pl_reason *why)
+                    const struct pl_table *table, struct pl_arena *arena, struct pl_partiql_walk *out,
+                    struct pl_reason *why)
 {
-    struct plan plan = { .planner = { statement, keys, arena, why }, .walk = out };
+    struct plan plan = { .planner = { statement, keys, arena, why },
+                         .walk = out,
+                         .table = table,
+                         .index = table != NULL ? pl_table_index(table, statement->index) : NULL };
     int rc;
 
     PL_ASSERT(keys->partition_count == 1 && keys->sort_count <= 1);

@@ -19,6 +19,37 @@ int pl_hit_compare(const struct pl_hit *a, const struct pl_hit *b)
     return pl_bytes_compare(a->key, b->key);
 }
 
+static const char entry_bytes_name[] = "entry_bytes";
+
+int pl_hit_set_entry_bytes(struct pl_hit *hit, uint32_t bytes, struct pl_arena *arena, struct pl_buf *scratch)
+{
+    struct pl_number number;
+    struct pl_builder b;
+
+    pl_number_from_int64(bytes, &number);
+    pl_buf_clear(scratch);
+    pl_builder_init(&b, scratch, arena);
+    pl_builder_begin_item(&b);
+    pl_builder_name(&b, pl_str(entry_bytes_name));
+    pl_builder_number(&b, &number);
+    pl_builder_end(&b);
+    if (pl_builder_finish_item(&b, &hit->snippets, NULL) != 0)
+        return PL_ENOMEM;
+    hit->snippets.bytes = pl_arena_copy(arena, hit->snippets.bytes);
+    return hit->snippets.bytes.data == NULL ? PL_ENOMEM : 0;
+}
+
+uint32_t pl_hit_entry_bytes(const struct pl_hit *hit)
+{
+    struct pl_value value;
+    int64_t bytes;
+
+    return pl_item_find(hit->snippets, pl_str(entry_bytes_name), &value) && value.type == PL_TYPE_N &&
+                   pl_number_decode_natural(value.payload, &bytes)
+               ? (uint32_t)bytes
+               : hit->item.size_bytes;
+}
+
 bool pl_hits_take(struct pl_bytes *rest, struct pl_hit *out)
 {
     struct head head;

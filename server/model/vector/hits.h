@@ -20,6 +20,16 @@ struct pl_hit {
         snippets; /* of a text search: for each name a list of { text, match }. Empty: none were asked for */
 };
 
+/**
+ * The size of a vector search's entry without the vector, before the projection. It takes the place of the snippets, which older
+ * nodes pass on, and lives in `arena`. `scratch` is cleared. PL_ENOMEM.
+ */
+[[nodiscard]] int pl_hit_set_entry_bytes(struct pl_hit *hit, uint32_t bytes, struct pl_arena *arena,
+                                         struct pl_buf *scratch);
+
+/** The size of the item if none was set. */
+uint32_t pl_hit_entry_bytes(const struct pl_hit *hit);
+
 enum { PL_HITS_DEFAULT = 10, PL_HITS_MAX = 100, PL_HITS_BYTES_MAX = 16 << 20 };
 
 /** Negative if `a` comes first, and 0 for the same item with the same score. */

@@ -19,11 +19,8 @@ int pl_dynamo_backup_refuse_table(struct pl_dynamo_request *request, struct pl_b
 
 int pl_dynamo_backup_find_table(struct pl_dynamo_request *request, const struct pl_table **out)
 {
-    struct pl_bytes name;
-    int rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &name);
+    struct pl_bytes name = pl_dynamo_table_named(request, pl_dynamo_get_text(request->input, "TableName"));
 
-    if (rc != 0)
-        return rc;
     *out = pl_tables_find(request->context->tables, name);
     return *out != NULL ? 0 : pl_dynamo_backup_refuse_table(request, name);
 }
@@ -134,7 +131,7 @@ const struct pl_dynamo_call pl_dynamo_create_backup = { .name = "CreateBackup",
 
 /* ---- DescribeBackup, DeleteBackup ------------------------------------------------------------------- */
 
-static const struct pl_dynamo_member backup_members[] = { { "BackupArn", &pl_dynamo_string, true } };
+static const struct pl_dynamo_member backup_members[] = { { "BackupArn", &pl_dynamo_any_arn, true } };
 static const struct pl_dynamo_shape backup_input = PL_DYNAMO_STRUCTURE_OF("Input", backup_members);
 
 static int begin_describe(struct pl_dynamo_request *request)
@@ -196,7 +193,7 @@ static const struct pl_dynamo_member list_members[] = {
     { "Limit", &limit, false },
     { "TimeRangeLowerBound", &pl_dynamo_timestamp, false },
     { "TimeRangeUpperBound", &pl_dynamo_timestamp, false },
-    { "ExclusiveStartBackupArn", &pl_dynamo_string, false },
+    { "ExclusiveStartBackupArn", &pl_dynamo_any_arn, false },
     { "BackupType", &backup_type, false },
 };
 static const struct pl_dynamo_shape list_input = PL_DYNAMO_STRUCTURE_OF("ListBackupsInput", list_members);
@@ -273,7 +270,8 @@ static int read_page(struct pl_dynamo_request *request, struct page *page)
     if (page->from_ms > page->before_ms)
         return pl_dynamo_invalid(request, PL_DYNAMO_INVALID
                                  "Time range lower bound must be less than or equal to upper bound");
-    return pl_dynamo_take_table(request, pl_dynamo_get_text(in, "TableName"), &page->table_name);
+    page->table_name = pl_dynamo_table_named(request, pl_dynamo_get_text(in, "TableName"));
+    return 0;
 }
 
 static int begin_list(struct pl_dynamo_request *request)

@@ -24,4 +24,10 @@ int pl_dynamo_recover(struct pl_dynamo_request *request, struct pl_bytes table_n
 /** The `failed` step of these calls: it gives the engine's errors DynamoDB's types and messages. */
 int pl_dynamo_backup_failed(struct pl_dynamo_request *request);
 
+/**
+ * The times to which a table can be restored, as the API shows them: in whole seconds, because the AWS CLI and boto3 cut
+ * RestoreDateTime to those. A restore takes the first second to mean the history's first moment.
+ */
+struct pl_recovery_window pl_dynamo_recovery_window(const struct pl_table *table, int64_t now_ms);
+
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
+#include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/consumed.h"
 #include "protocol/dynamo/legacy.h"
@@ -45,7 +46,6 @@ static const struct pl_dynamo_shape get_tables = { .kind = PL_DYNAMO_MAP,
                                                    .min = 1,
                                                    .newer_min = true,
                                                    .table_keys = true,
-                                                   .echoes_json = true,
                                                    .element = &table_keys };
 static const struct pl_dynamo_member get_members[] = {
     { "RequestItems", &get_tables, true },
@@ -92,6 +92,60 @@ static const struct pl_dynamo_node *keys_of(const struct pl_dynamo_node *table)
     return table->shape->kind == PL_DYNAMO_LIST ? table : pl_dynamo_get(table, "Keys");
 }
 
+static struct pl_bytes account_of(const struct pl_dynamo_request *request, const struct pl_dynamo_node *table)
+{
+    return pl_dynamo_arn_is(table->name) ? pl_dynamo_arn_field(table->name, PL_DYNAMO_ARN_ACCOUNT)
+                                         : request->context->account;
+}
+
+static int check_one_account(struct pl_dynamo_request *request, const struct pl_dynamo_node *tables)
+{
+    for (const struct pl_dynamo_node *at = tables->first; at != NULL; at = at->next)
+        if (!pl_bytes_equal(account_of(request, at), account_of(request, tables->first)))
+            return pl_dynamo_invalid(
+                request, "Invalid request! All tables in the request must be from a single account.");
+    return 0;
+}
+
+static int check_projection(struct pl_dynamo_request *request, const struct pl_dynamo_node *table)
+{
+    struct pl_bytes text = pl_dynamo_get_text(table, "ProjectionExpression");
+    struct pl_expr_params params = { .arena = &request->arena };
+    struct pl_projection *projection;
+    int rc = text.data == NULL ? 0 : pl_dynamo_params_take(request, table, &request->arena, &params);
+
+    return rc != 0 || text.data == NULL
+               ? rc
+               : pl_projection_parse(&params, text, &projection, pl_operation_why(&request->op));
+}
+
+static int check_distinct(struct pl_dynamo_request *request, const struct pl_dynamo_node *list)
+{
+    for (const struct pl_dynamo_node *a = list->first; a != NULL; a = a->next)
+        for (const struct pl_dynamo_node *b = list->first; b != a && a->rc == 0; b = b->next)
+            if (b->rc == 0 && pl_bytes_equal(pl_dynamo_node_item(a, &request->bytes).bytes,
+                                             pl_dynamo_node_item(b, &request->bytes).bytes))
+                return pl_dynamo_invalid(request, "Provided list of item keys contains duplicates");
+    return 0;
+}
+
+/*
+ * BatchGetItem reports these mistakes before all that concern several tables or need one. The engine finds them too, but later. So
+ * only a request that has failed is searched. Returns `rc` if it has none.
+ */
+static int prefer_early_mistake(struct pl_dynamo_request *request, int rc)
+{
+    const struct pl_dynamo_node *at = pl_dynamo_get(request->input, "RequestItems")->first;
+    int early = 0;
+
+    for (; at != NULL && early == 0; at = at->next) {
+        early = check_projection(request, at);
+        if (early == 0)
+            early = check_distinct(request, keys_of(at));
+    }
+    return early != 0 ? early : rc;
+}
+
 /* Room for all children, now that they can be counted. */
 static int begin_batch(struct pl_dynamo_request *request, enum pl_operation_name name, uint32_t most)
 {
@@ -102,8 +156,15 @@ static int begin_batch(struct pl_dynamo_request *request, enum pl_operation_name
 
     for (const struct pl_dynamo_node *at = tables->first; at != NULL; at = at->next)
         count += keys_of(at)->count;
-    if (count > most)
-        return pl_dynamo_invalid(request, "Too many items requested for the %s call", request->call->name);
+    if (request->names_other_account && check_one_account(request, tables) != 0)
+        return PL_EINVALID;
+    if (count > most) {
+        int rc = name == PL_OP_BATCH_GET ? prefer_early_mistake(request, 0) : 0;
+
+        return rc != 0 ? rc
+                       : pl_dynamo_invalid(request, "Too many items requested for the %s call",
+                                           request->call->name);
+    }
     pl_dynamo_operation(request, name);
     op->asked.report = pl_dynamo_report_asked(request->input);
     op->children = pl_arena_zalloc(&op->arena, count, sizeof *op->children);
@@ -148,13 +209,11 @@ static int take_table_keys(struct pl_dynamo_request *request, const struct pl_dy
 {
     struct pl_expr_params params = { 0 };
     struct pl_operation *child;
-    struct pl_bytes name;
+    struct pl_bytes name = pl_dynamo_table_named(request, table->name);
     int rc;
 
     begin_table_part(request, table);
     rc = pl_dynamo_params_take(request, table, &request->op.arena, &params);
-    if (rc == 0)
-        rc = pl_dynamo_take_table(request, table->name, &name);
     if (rc == 0)
         rc = pl_dynamo_legacy_projection(request, table, &request->op);
     for (const struct pl_dynamo_node *at = keys_of(table)->first; rc == 0 && at != NULL; at = at->next) {
@@ -187,11 +246,10 @@ static int take_write(struct pl_dynamo_request *request, const struct pl_dynamo_
 
 static int take_table_writes(struct pl_dynamo_request *request, const struct pl_dynamo_node *table)
 {
-    struct pl_bytes name;
-    int rc;
+    struct pl_bytes name = pl_dynamo_table_named(request, table->name);
+    int rc = 0;
 
     begin_table_part(request, table);
-    rc = pl_dynamo_take_table(request, table->name, &name);
     for (const struct pl_dynamo_node *at = table->first; rc == 0 && at != NULL; at = at->next)
         rc = take_write(request, at, name);
     return rc;
@@ -249,6 +307,13 @@ static int begin_get(struct pl_dynamo_request *request)
     request->op.row = write_row;
     pl_buf_append_bytes(&request->body, pl_str("{\"Responses\":{"));
     return PL_DYNAMO_GO_ON;
+}
+
+static int get_failed(struct pl_dynamo_request *request)
+{
+    int rc = request->op.reply.rc;
+
+    return rc == PL_ENOTABLE || rc == PL_EINVALID ? prefer_early_mistake(request, rc) : rc;
 }
 
 static void write_member_again(struct pl_buf *out, const struct pl_dynamo_node *table, const char *member)
@@ -372,27 +437,6 @@ static void write_unprocessed_items(struct pl_dynamo_request *request)
             first = false;
 }
 
-static void write_table_metrics(struct pl_dynamo_request *request, const struct table_part *table_part,
-                                bool first)
-{
-    struct pl_buf *out = &request->body;
-    bool any = false;
-
-    pl_buf_append(out, ",", !first);
-    pl_json_write_string(out, table_part->table->name);
-    pl_buf_append_bytes(out, pl_str(":["));
-    for (uint32_t i = table_part->first; i < table_part->end; i++) {
-        const struct pl_operation *child = &request->op.children[i];
-
-        if (is_left_out(child))
-            continue;
-        pl_buf_append(out, ",", any);
-        pl_dynamo_metrics_write(out, child);
-        any = true;
-    }
-    pl_buf_append_byte(out, ']');
-}
-
 static void write_metrics(struct pl_dynamo_request *request)
 {
     const struct batch *batch = request->state;
@@ -406,7 +450,10 @@ static void write_metrics(struct pl_dynamo_request *request)
 
         if (!pl_dynamo_has_collections(request->op.children[table_part->first].plan.table))
             continue;
-        write_table_metrics(request, table_part, first);
+        pl_buf_append(&request->body, ",", !first);
+        pl_dynamo_collections_write(&request->body, table_part->table->name,
+                                    request->op.children + table_part->first,
+                                    table_part->end - table_part->first);
         first = false;
     }
     pl_buf_append_byte(&request->body, '}');
@@ -423,9 +470,11 @@ static int finish_write(struct pl_dynamo_request *request)
     return 0;
 }
 
-const struct pl_dynamo_call pl_dynamo_batch_get_item = {
-    .name = "BatchGetItem", .input = &get_input, .begin = begin_get, .finish = finish_get
-};
+const struct pl_dynamo_call pl_dynamo_batch_get_item = { .name = "BatchGetItem",
+                                                         .input = &get_input,
+                                                         .begin = begin_get,
+                                                         .finish = finish_get,
+                                                         .failed = get_failed };
 const struct pl_dynamo_call pl_dynamo_batch_write_item = {
     .name = "BatchWriteItem", .input = &write_input, .begin = begin_write, .finish = finish_write
 };

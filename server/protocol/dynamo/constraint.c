@@ -3,6 +3,8 @@
 
 #include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/echo.h"
+#include "protocol/dynamo/leniency.h"
+#include "protocol/dynamo/rules.h"
 
 #include <ctype.h>
 
@@ -18,12 +20,13 @@ struct path {
     const struct pl_dynamo_shape *shape;
     struct pl_bytes name; /* a member's; a map's key; empty: element `index` of a list */
     uint32_t index;
-    bool inside; /* an element or entry: ".member" follows */
+    bool as_json; /* how its value is shown */
+    bool inside;  /* an element or entry: ".member" follows */
 };
 
 struct violations {
+    struct pl_dynamo_request *request;
     const struct pl_dynamo_rules *rules;
-    struct pl_dynamo_leniency *leniency;
     bool all_together; /* the older validator has no ranks */
     struct pl_buf text;
     uint32_t count;
@@ -77,7 +80,7 @@ static bool begin(struct violations *v, const struct path *path, enum rank rank)
         pl_buf_append_bytes(&v->text, pl_str("Value null at '"));
     } else {
         pl_buf_append_bytes(&v->text, pl_str("Value '"));
-        pl_dynamo_echo(&v->text, path->node);
+        pl_dynamo_echo(&v->text, path->node, path->as_json);
         pl_buf_append_bytes(&v->text, pl_str("' at '"));
     }
     write_path(&v->text, path, rank == NEWER_FORM);
@@ -136,17 +139,61 @@ static void check_pattern(struct violations *v, const struct path *path)
                              path->shape->pattern);
 }
 
+static enum pl_dynamo_arn_mistake check_table_arn(struct violations *v, struct pl_bytes arn)
+{
+    struct pl_dynamo_request *request = v->request;
+    enum pl_dynamo_arn_mistake mistake =
+        pl_dynamo_arn_check_table(arn, request->context, &(struct pl_bytes){ 0 });
+
+    request->names_other_region |= mistake == PL_DYNAMO_ARN_WRONG_REGION;
+    request->names_other_account |= mistake == PL_DYNAMO_ARN_IS_RIGHT && !pl_dynamo_arn_is_own(request, arn);
+    return mistake;
+}
+
+static void report_arn(struct violations *v, const struct path *path, enum pl_dynamo_arn_mistake mistake)
+{
+    struct pl_bytes arn = pl_bytes_shortened(path->node->text, PL_REASON_MAX);
+
+    if (mistake == PL_DYNAMO_ARN_IS_RIGHT || !begin(v, path, OLDER_FORM))
+        return;
+    pl_buf_append_bytes(&v->text, pl_str(pl_dynamo_arn_constraint(mistake)));
+    if (mistake >= PL_DYNAMO_ARN_WRONG_PARTITION && !v->rules->is_for_items)
+        pl_buf_append_format(&v->text, " in '%.*s'", (int)arn.len, arn.data);
+}
+
+static void check_other_arn(struct violations *v, const struct path *path)
+{
+    enum pl_dynamo_arn_mistake mistake = pl_dynamo_arn_check_place(path->node->text, v->request->context);
+
+    v->request->names_other_region |= mistake == PL_DYNAMO_ARN_WRONG_REGION;
+    report_arn(v, path, mistake);
+}
+
+static void check_arn_as_name(struct violations *v, const struct path *path)
+{
+    if (v->rules->table_name.refuses_arn) {
+        if (takes_more(v, WHOLE_SENTENCE))
+            pl_buf_append_bytes(
+                &v->text,
+                pl_str("TableName must be at least 3 characters long and at most 255 characters long"));
+    } else if (check_bounds(v, path, "length", (int64_t)path->node->text.len, path->shape->max)) {
+        report_arn(v, path, check_table_arn(v, path->node->text));
+    }
+}
+
 static void check_table_name(struct violations *v, const struct path *path)
 {
     struct pl_dynamo_name_rules rules = v->rules->table_name;
     struct pl_bytes name = path->node->text;
     int64_t length = length_of(name, rules.in_utf16);
 
-    if (path->shape->max > PL_TABLE_NAME_MAX && pl_dynamo_arn_is(name)) {
-        check_bounds(v, path, "length", length, path->shape->max);
-    } else if (length == 0 && rules.empty_is_newer) {
-        if (begin(v, path, NEWER_FORM))
+    if (length == 0 && (rules.empty_is_newer || rules.only_presence)) {
+        if (begin(v, path, rules.empty_is_newer ? NEWER_FORM : OLDER_FORM))
             pl_buf_append_bytes(&v->text, pl_str("Member must have length greater than or equal to 1"));
+    } else if (rules.only_presence) {
+        return;
+    } else if (path->shape->max > PL_TABLE_NAME_MAX && pl_dynamo_arn_is(name)) {
+        check_arn_as_name(v, path);
     } else if (!rules.length_first) {
         check_pattern(v, path);
         check_bounds(v, path, "length", length, PL_TABLE_NAME_MAX);
@@ -164,15 +211,20 @@ static bool is_among(struct pl_bytes text, const char *const *words)
 
 static void refuse_word(struct violations *v, const struct path *path)
 {
-    enum pl_dynamo_operator_rule rule = v->rules->conditional_operator;
+    enum pl_dynamo_operator_rule rule = path->shape == &pl_dynamo_conditional_operator
+                                            ? v->rules->conditional_operator
+                                            : PL_DYNAMO_OPERATOR_AS_ENUM;
     const char *const *words = path->shape->words;
 
-    if (path->shape == &pl_dynamo_conditional_operator && rule != PL_DYNAMO_OPERATOR_AS_ENUM) {
+    if (rule == PL_DYNAMO_OPERATOR_OWN_TEXT) {
         /* DynamoDB's sentence has ALL for AND. */
-        if (takes_more(v, rule == PL_DYNAMO_OPERATOR_ALONE ? WHOLE_SENTENCE : OLDER_FORM))
+        if (takes_more(v, OLDER_FORM))
             pl_buf_append_bytes(
                 &v->text,
                 pl_str("Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"));
+    } else if (rule == PL_DYNAMO_OPERATOR_ALONE) {
+        if (begin(v, path, WHOLE_SENTENCE))
+            pl_buf_append_bytes(&v->text, pl_str("Member must satisfy enum value set: [AND, OR]"));
     } else if (begin(v, path, OLDER_FORM)) {
         pl_buf_append_bytes(&v->text, pl_str("Member must satisfy enum value set: ["));
         for (uint32_t i = 0; words[i] != NULL; i++)
@@ -191,6 +243,8 @@ static void check_string(struct violations *v, const struct path *path)
         check_pattern(v, path);
         check_bounds(v, path, "length", shape->in_bytes ? (int64_t)text.len : length_of(text, false),
                      shape->max);
+        if (shape->is_arn)
+            check_other_arn(v, path);
     } else if (!is_among(text, shape->words)) {
         refuse_word(v, path);
     }
@@ -227,22 +281,33 @@ static void check_elements(struct violations *v, const struct path *path)
     uint32_t index = 0;
 
     for (const struct pl_dynamo_node *at = path->node->first; at != NULL; at = at->next)
-        check(v, &(struct path){ path, at, at->shape, at->name, ++index, true });
+        check(v, &(struct path){ path, at, at->shape, at->name, ++index, .inside = true });
 }
 
 static void check_table_keys(struct violations *v, const struct path *path)
 {
     const struct pl_dynamo_node *at = path->node->first;
+    struct path shown;
 
-    while (at != NULL && (pl_table_name_is_valid(at->name) || pl_dynamo_arn_is(at->name)))
+    while (at != NULL && (pl_dynamo_arn_is(at->name) ? check_table_arn(v, at->name) == PL_DYNAMO_ARN_IS_RIGHT
+                                                     : pl_table_name_is_valid(at->name)))
         at = at->next;
-    if (at != NULL && begin(v, path, v->rules->table_keys_last ? LAST : OLDER_FORM))
-        pl_buf_append_format(
-            &v->text,
-            "Map keys must satisfy constraint: [Member must have length less than or equal to %d, "
-            "Member must have length greater than or equal to %d, "
-            "Member must satisfy regular expression pattern: %s]",
-            PL_TABLE_NAME_MAX, PL_TABLE_NAME_MIN, pl_dynamo_table_name.pattern);
+    if (at == NULL)
+        return;
+    shown = *path;
+    shown.as_json = true;
+    if (!begin(v, &shown, v->rules->table_keys_last ? LAST : OLDER_FORM))
+        return;
+    pl_buf_append_bytes(&v->text, pl_str("Map keys must satisfy constraint: "));
+    if (pl_dynamo_arn_is(at->name))
+        pl_buf_append_bytes(&v->text, pl_str("[Valid resource name or resource arn must be given. Valid "
+                                             "resource arn format is " PL_DYNAMO_ARN_FORMAT "]"));
+    else
+        pl_buf_append_format(&v->text,
+                             "[Member must have length less than or equal to %d, "
+                             "Member must have length greater than or equal to %d, "
+                             "Member must satisfy regular expression pattern: %s]",
+                             PL_TABLE_NAME_MAX, PL_TABLE_NAME_MIN, pl_dynamo_table_name.pattern);
 }
 
 /* For the lists of a map there is one sentence, about the map. */
@@ -277,7 +342,7 @@ static void check(struct violations *v, const struct path *path)
         break;
     case PL_DYNAMO_LIST:
         if (shape->is_parameters && path->node->count == 0 &&
-            pl_dynamo_leniency_accepts(v->leniency, PL_DYNAMO_EMPTY_PARAMETERS))
+            pl_dynamo_leniency_accepts(v->request->context->leniency, PL_DYNAMO_EMPTY_PARAMETERS))
             break;
         if (!path->inside || path->name.data == NULL)
             check_bounds(v, path, "length", path->node->count, shape->max);
@@ -298,19 +363,33 @@ static void check(struct violations *v, const struct path *path)
 
 /* ---- the request ------------------------------------------------------------------------------------ */
 
+static void check_named(struct violations *v, const struct pl_dynamo_node *input, const char *name)
+{
+    for (uint32_t i = 0; i < input->shape->member_count; i++)
+        if (strcmp(input->shape->members[i].name, name) == 0)
+            check_member(v, input, i, NULL);
+}
+
+/* The form of the table's name is checked in a second round, which is reached only if no member is wrong. */
 static void check_as_older(struct violations *v, const struct pl_dynamo_node *input, const char *const *order)
 {
+    static const struct pl_dynamo_rules first_round = { .is_for_items = true,
+                                                        .table_name.only_presence = true },
+                                        second_round = { .is_for_items = true,
+                                                         .table_name = { .in_utf16 = true,
+                                                                         .length_first = true } };
     const struct pl_dynamo_shape *shape = input->shape;
 
-    v->rules = pl_dynamo_rules_of(NULL);
+    v->rules = &first_round;
     v->all_together = true;
     for (const char *const *name = order; *name != NULL; name++)
-        for (uint32_t i = 0; i < shape->member_count; i++)
-            if (strcmp(shape->members[i].name, *name) == 0)
-                check_member(v, input, i, NULL);
+        check_named(v, input, *name);
     for (uint32_t i = 0; i < shape->member_count; i++)
         if (!is_among(pl_str(shape->members[i].name), order))
             check_member(v, input, i, NULL);
+    v->rules = &second_round;
+    if (v->count == 0)
+        check_named(v, input, "TableName");
 }
 
 static int conclude(struct violations *v, struct pl_arena *arena, struct pl_bytes *out)
@@ -329,14 +408,14 @@ static int conclude(struct violations *v, struct pl_arena *arena, struct pl_byte
     return rc;
 }
 
-int pl_dynamo_constraint_check(const struct pl_dynamo_call *call, const struct pl_dynamo_node *input,
-                               struct pl_dynamo_leniency *leniency, struct pl_arena *arena,
-                               struct pl_bytes *out)
+int pl_dynamo_constraint_check(struct pl_dynamo_request *request)
 {
-    struct violations v = { .rules = pl_dynamo_rules_of(call), .leniency = leniency, .rank = LAST };
+    const struct pl_dynamo_node *input = request->input;
+    struct violations v = { .request = request, .rules = pl_dynamo_rules_of(request->call), .rank = LAST };
 
     if (v.rules->table_name.absence_alone && pl_dynamo_get(input, "TableName") == NULL) {
-        *out = pl_str("The parameter 'TableName' is required but was not present in the request");
+        request->sentence =
+            pl_str("The parameter 'TableName' is required but was not present in the request");
         return PL_EINVALID;
     }
     if (input->very_deep && v.rules->very_deep_order != NULL)
@@ -345,5 +424,5 @@ int pl_dynamo_constraint_check(const struct pl_dynamo_call *call, const struct p
         check_as_older(&v, input, v.rules->keyless_order);
     else
         check_members(&v, input, NULL);
-    return v.count > 0 ? conclude(&v, arena, out) : 0;
+    return v.count > 0 ? conclude(&v, &request->arena, &request->sentence) : 0;
 }

@@ -18,4 +18,8 @@ void pl_dynamo_consumed_write_transaction(struct pl_buf *out, struct pl_bytes ta
 void pl_dynamo_metrics_write(struct pl_buf *out, const struct pl_operation *op);
 bool pl_dynamo_has_collections(const struct pl_table *table);
 
+/** `"<table>":[...]`, with the metrics of each collection that `writes` have written in the table of the first one. */
+void pl_dynamo_collections_write(struct pl_buf *out, struct pl_bytes table, const struct pl_operation *writes,
+                                 uint32_t count);
+
 #endif

@@ -24,15 +24,13 @@ static const struct pl_dynamo_member update_members[] = {
 static const struct pl_dynamo_shape update_input =
     PL_DYNAMO_STRUCTURE_OF("UpdateContinuousBackupsInput", update_members);
 
-/*
- * The AWS CLI and boto3 cut RestoreDateTime to whole seconds, so a later time would promise writes that their restore lacks. A restore
- * takes the window's first second to mean its first moment.
- */
-static int64_t latest_whole_second_ms(struct pl_recovery_window window)
+struct pl_recovery_window pl_dynamo_recovery_window(const struct pl_table *table, int64_t now_ms)
 {
-    int64_t whole_ms = window.latest_ms - window.latest_ms % 1000;
+    struct pl_recovery_window window = pl_recovery_window(table, now_ms);
 
-    return whole_ms > window.earliest_ms ? whole_ms : window.earliest_ms;
+    window.earliest_ms -= window.earliest_ms % 1000;
+    window.latest_ms -= window.latest_ms % 1000;
+    return window;
 }
 
 static int write_description(struct pl_dynamo_request *request, const struct pl_table *table)
@@ -44,13 +42,13 @@ static int write_description(struct pl_dynamo_request *request, const struct pl_
                          "\"PointInTimeRecoveryDescription\":{\"PointInTimeRecoveryStatus\":\"%s\"",
                          table->recovery_days > 0 ? "ENABLED" : "DISABLED");
     if (table->recovery_days > 0) {
-        struct pl_recovery_window window = pl_recovery_window(table, request->context->now_ms);
+        struct pl_recovery_window window = pl_dynamo_recovery_window(table, request->context->now_ms);
 
         pl_buf_append_format(
             out, ",\"RecoveryPeriodInDays\":%u,\"EarliestRestorableDateTime\":", table->recovery_days);
         pl_dynamo_time_write(out, window.earliest_ms);
         pl_buf_append_bytes(out, pl_str(",\"LatestRestorableDateTime\":"));
-        pl_dynamo_time_write(out, latest_whole_second_ms(window));
+        pl_dynamo_time_write(out, window.latest_ms);
     }
     pl_buf_append_bytes(out, pl_str("}}}"));
     return 0;

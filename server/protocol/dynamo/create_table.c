@@ -5,6 +5,7 @@
 #include "protocol/dynamo/index_input.h"
 #include "protocol/dynamo/leniency.h"
 #include "protocol/dynamo/metadata.h"
+#include "protocol/dynamo/params.h"
 #include "protocol/dynamo/settings.h"
 #include "protocol/dynamo/table_shapes.h"
 #include "protocol/dynamo/tags.h"
@@ -16,7 +17,7 @@
 static const struct pl_dynamo_shape migration_names = { .kind = PL_DYNAMO_LIST,
                                                         .element = &pl_dynamo_string };
 static const struct pl_dynamo_member members[] = {
-    { "TableName", &pl_dynamo_new_table_name, false }, /* its absence has another sentence */
+    { "TableName", &pl_dynamo_table_name, false }, /* its absence has another sentence */
     { "AttributeDefinitions", &pl_dynamo_attribute_definitions, true },
     { "KeySchema", &pl_dynamo_key_schema, true },
     { "BillingMode", &pl_dynamo_billing_mode, false },
@@ -348,15 +349,21 @@ static int check_settings(struct pl_dynamo_request *request)
     if (rc == 0)
         rc = pl_dynamo_warm_check(request, pl_dynamo_get(in, "WarmThroughput"), pl_bytes(NULL, 0),
                                   pl_dynamo_get(in, "ProvisionedThroughput"));
-    if (rc == 0 && pl_dynamo_get(in, "Tags") != NULL)
-        rc = pl_dynamo_tags_check(request, pl_dynamo_get(in, "Tags"));
     return rc;
+}
+
+static int check_tags(struct pl_dynamo_request *request)
+{
+    const struct pl_dynamo_node *tags = pl_dynamo_get(request->input, "Tags");
+
+    return tags != NULL ? pl_dynamo_tags_check(request, tags) : 0;
 }
 
 static int check(struct pl_dynamo_request *request)
 {
     static const pl_dynamo_check_fn checks[] = {
         check_far_too_many_indexes,
+        check_tags,
         drop_unused_throughput,
         check_throughput,
         check_keys,
@@ -434,7 +441,7 @@ static void write_definition(struct pl_dynamo_request *request)
     struct pl_buf *out = &request->bytes;
 
     pl_buf_append_bytes(out, pl_str("{\"table\":"));
-    pl_json_write_string(out, pl_dynamo_get_text(in, "TableName"));
+    pl_json_write_string(out, pl_dynamo_table_named(request, pl_dynamo_get_text(in, "TableName")));
     pl_buf_append_byte(out, ',');
     pl_dynamo_keys_write(out, pl_dynamo_get(in, "AttributeDefinitions"), pl_dynamo_get(in, "KeySchema"),
                          false);
@@ -473,7 +480,8 @@ static int begin_create(struct pl_dynamo_request *request)
 static int finish_create(struct pl_dynamo_request *request)
 {
     if (request->op.name == PL_OP_CREATE)
-        return pl_dynamo_describe(request, pl_dynamo_get_text(request->input, "TableName"));
+        return pl_dynamo_describe(
+            request, pl_dynamo_table_named(request, pl_dynamo_get_text(request->input, "TableName")));
     pl_buf_append_bytes(&request->body, pl_str("{\"TableDescription\":"));
     pl_dynamo_description_write(request, PL_DYNAMO_TABLE_CREATING);
     pl_buf_append_byte(&request->body, '}');

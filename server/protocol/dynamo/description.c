@@ -19,6 +19,7 @@ struct description {
     const struct pl_keyspace_size *keyspace_sizes;
     const cJSON *metadata;
     enum pl_dynamo_table_state state;
+    struct pl_bytes new_index; /* that the request has created; empty: none */
 };
 
 int pl_dynamo_describe(struct pl_dynamo_request *request, struct pl_bytes name)
@@ -326,15 +327,16 @@ static void write_own_table_fields(struct pl_buf *out, const struct pl_table *ta
 
 static void write_index_state(const struct description *d, const struct pl_index *index)
 {
-    bool is_new = index->state == PL_INDEX_BACKFILLING || d->state == PL_DYNAMO_TABLE_CREATING ||
-                  d->table->origin.fill_id != 0;
+    bool is_created = pl_bytes_equal(index->name, d->new_index);
+    bool is_new = is_created || index->state == PL_INDEX_BACKFILLING ||
+                  d->state == PL_DYNAMO_TABLE_CREATING || d->table->origin.fill_id != 0;
 
     pl_buf_append_format(d->out, ",\"IndexStatus\":\"%s\"",
                          is_new                 ? "CREATING"
                          : index->is_rebuilding ? "UPDATING"
                                                 : "ACTIVE");
-    if (pl_index_fill_id(index) != 0)
-        pl_buf_append_bytes(d->out, pl_str(",\"Backfilling\":true"));
+    if (is_created || pl_index_fill_id(index) != 0)
+        pl_buf_append_format(d->out, ",\"Backfilling\":%s", is_created ? "false" : "true");
 }
 
 static void write_index(const struct description *d, uint32_t i)
@@ -728,7 +730,7 @@ static void write_backup_description(const struct description *d)
 /* ---- after a DESCRIBE ------------------------------------------------------------------------------- */
 
 static void write_described(struct pl_dynamo_request *request, enum pl_dynamo_table_state state,
-                            void (*write)(const struct description *d))
+                            struct pl_bytes new_index, void (*write)(const struct description *d))
 {
     const struct pl_operation *op = &request->op;
     cJSON *metadata = pl_dynamo_metadata_read(op->plan.table);
@@ -737,7 +739,8 @@ static void write_described(struct pl_dynamo_request *request, enum pl_dynamo_ta
                              .table = op->plan.table,
                              .keyspace_sizes = op->reply.keyspace_sizes,
                              .metadata = metadata,
-                             .state = state };
+                             .state = state,
+                             .new_index = new_index };
 
     if (metadata == NULL || !pl_dynamo_metadata_override(metadata, request->context->region))
         request->body.failed = true;
@@ -748,13 +751,19 @@ static void write_described(struct pl_dynamo_request *request, enum pl_dynamo_ta
 
 void pl_dynamo_description_write(struct pl_dynamo_request *request, enum pl_dynamo_table_state state)
 {
-    write_described(request, state, write_whole);
+    write_described(request, state, pl_str(""), write_whole);
+}
+
+void pl_dynamo_description_write_updated(struct pl_dynamo_request *request, struct pl_bytes new_index)
+{
+    write_described(request, PL_DYNAMO_TABLE_UPDATING, new_index, write_whole);
 }
 
 void pl_dynamo_backup_write(struct pl_dynamo_request *request, enum pl_dynamo_backup_form form)
 {
     write_described(request,
                     form == PL_DYNAMO_BACKUP_DELETED ? PL_DYNAMO_TABLE_DELETING : PL_DYNAMO_TABLE_AS_IT_IS,
+                    pl_str(""),
                     form == PL_DYNAMO_BACKUP_DETAILS   ? write_backup_alone
                     : form == PL_DYNAMO_BACKUP_SUMMARY ? write_backup_summary
                                                        : write_backup_description);

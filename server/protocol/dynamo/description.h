@@ -22,6 +22,9 @@ int pl_dynamo_describe(struct pl_dynamo_request *request, struct pl_bytes name);
 /** The object, appended to the body, after a DESCRIBE. */
 void pl_dynamo_description_write(struct pl_dynamo_request *request, enum pl_dynamo_table_state state);
 
+/** The same as the answer of UpdateTable. `new_index` may be empty. It is shown as not yet filling, even if it is complete. */
+void pl_dynamo_description_write_updated(struct pl_dynamo_request *request, struct pl_bytes new_index);
+
 enum pl_dynamo_backup_form {
     PL_DYNAMO_BACKUP_DETAILS,
     PL_DYNAMO_BACKUP_SUMMARY,

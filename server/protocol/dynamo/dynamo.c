@@ -5,6 +5,7 @@
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/constraint.h"
 #include "protocol/dynamo/failure.h"
+#include "protocol/dynamo/rules.h"
 
 /*
  * A request's checks, in DynamoDB's order:
@@ -77,10 +78,26 @@ void pl_dynamo_fail(struct pl_dynamo_request *request, int rc, const struct pl_r
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
 
+/*
+ * The table of another account is denied before all other mistakes, except in calls for items. Their operations run with the
+ * ARN as the table's name. So they fail for the mistakes that need no table, or else for the lack of it.
+ */
+static bool is_denied_first(const struct pl_dynamo_request *request)
+{
+    return request->names_other_account && !pl_dynamo_rules_of(request->call)->is_for_items;
+}
+
+static int deny(struct pl_dynamo_request *request)
+{
+    request->sentence = pl_bytes(NULL, 0);
+    return pl_dynamo_error(request, "AccessDeniedException", "Access is denied");
+}
+
 static int check_constraints(struct pl_dynamo_request *request)
 {
-    return pl_dynamo_constraint_check(request->call, request->input, request->context->leniency,
-                                      &request->arena, &request->sentence);
+    int rc = pl_dynamo_constraint_check(request);
+
+    return rc == PL_EINVALID && is_denied_first(request) ? deny(request) : rc;
 }
 
 /* DynamoDB gives no message for a target that it does not know. */
@@ -138,7 +155,7 @@ enum pl_dynamo_step pl_dynamo_begin(struct pl_dynamo_request *request,
 
     request->context = context;
     request->step = 0; /* a filtered list reads its next page without a reset */
-    step = answer(request, request->call->begin(request));
+    step = answer(request, is_denied_first(request) ? deny(request) : request->call->begin(request));
     request->context = NULL;
     return step;
 }
@@ -162,6 +179,8 @@ enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,
         rc = request->call->finish(request);
     else if (request->call->failed != NULL)
         rc = request->call->failed(request);
+    if (rc == PL_ENOTABLE && request->names_other_account)
+        rc = deny(request);
     step = answer(request, rc);
     request->context = NULL;
     return step;

@@ -35,6 +35,10 @@ struct pl_dynamo_context {
     uint32_t table_delay_ms;  /* how long a table is shown as being created or updated; 0: not at all */
     uint32_t partition_count; /* a stream has the same number of shards */
     struct pl_dynamo_leniency *leniency; /* NULL: it refuses all that AWS refuses */
+    struct pl_bytes invocation_id;       /* which an SDK gives to all attempts of one call; empty: none */
+    /* Asked only for an ARN of another region than `region`. NULL: regions are not checked, or were checked before. */
+    bool (*is_signed_for)(const void *sender, struct pl_bytes region);
+    const void *sender;
 };
 
 enum pl_dynamo_step {
@@ -59,7 +63,9 @@ struct pl_dynamo_request {
     /* With a key in `access`, read() checks the permissions (authorize.h). It does not use the key later. */
     enum { PL_DYNAMO_UNDECIDED, PL_DYNAMO_ALLOWED, PL_DYNAMO_DENIED } verdict;
     struct pl_access access;
-    bool needs_filter; /* the answer lists tables that the key may not see (listing.h) */
+    bool needs_filter;        /* the answer lists tables that the key may not see (listing.h) */
+    bool names_other_region;  /* in an ARN, so it is refused. Only the node that has the signature can tell */
+    bool names_other_account; /* in the ARN of a table, so it will be refused */
 
     /* The codec's own. */
     const struct pl_dynamo_call *call;
@@ -110,6 +116,12 @@ enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,
  */
 void pl_dynamo_refuse(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body,
                       const char *type, const char *sentence);
+
+/** Can a call with this target use `invocation_id`? */
+static inline bool pl_dynamo_uses_invocation_id(struct pl_bytes target)
+{
+    return pl_bytes_equal(target, pl_str("DynamoDB_20120810.ExecuteStatement"));
+}
 
 /** Such as "GetItem". Only for a request whose `verdict` is decided. */
 const char *pl_dynamo_call_name(const struct pl_dynamo_request *request);

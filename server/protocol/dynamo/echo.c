@@ -56,8 +56,6 @@ static void write_node(struct pl_buf *out, const struct pl_dynamo_node *node)
 {
     if (node == NULL)
         pl_buf_append_bytes(out, pl_str("null"));
-    else if (node->shape->echoes_json)
-        write_compact(out, node->text);
     else if (node->shape->kind == PL_DYNAMO_STRUCTURE)
         write_structure(out, node);
     else if (node->shape->kind == PL_DYNAMO_LIST || node->shape->kind == PL_DYNAMO_MAP)
@@ -68,11 +66,14 @@ static void write_node(struct pl_buf *out, const struct pl_dynamo_node *node)
         pl_buf_append_bytes(out, node->text);
 }
 
-void pl_dynamo_echo(struct pl_buf *out, const struct pl_dynamo_node *node)
+void pl_dynamo_echo(struct pl_buf *out, const struct pl_dynamo_node *node, bool as_json)
 {
     size_t end = out->len + SHOWN_BYTES_MAX;
 
-    write_node(out, node);
+    if (as_json)
+        write_compact(out, node->text);
+    else
+        write_node(out, node);
     if (out->len <= end)
         return;
     out->len = pl_bytes_shortened(pl_buf_view(out), end).len;

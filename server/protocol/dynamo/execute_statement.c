@@ -2,6 +2,7 @@
 #include "model/base64.h"
 #include "model/expr/cost.h"
 #include "model/json/json.h"
+#include "model/transaction.h"
 #include "protocol/dynamo/consumed.h"
 #include "protocol/dynamo/params.h"
 #include "protocol/dynamo/statement.h"
@@ -13,9 +14,9 @@
  * ExecuteStatement. A SELECT is one scan, or a query for each key or range of keys that it lists. They run one after the
  * other until the page is full, and NextToken says where to continue. Everything else is one operation.
  *
- *     token = base64 of: format u8 (1) ▸ hash of statement and parameters u64 ▸ which query u32 ▸ start key's item
+ *     token = base64 of: format u8 ▸ hash of statement and parameters u64 ▸ which query u32 ▸ start key's item
  */
-enum { TOKEN_FORMAT = 1, TOKEN_HEAD_BYTES = 13, TOKEN_TEXT_MAX = 32768, PAGE_BYTES_MAX = 1 << 20 };
+enum { TOKEN_HEAD_BYTES = 13, TOKEN_TEXT_MAX = 32768, PAGE_BYTES_MAX = 1 << 20 };
 
 static const struct pl_dynamo_shape limit = { .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1 };
 static const struct pl_dynamo_shape next_token = {
@@ -57,10 +58,16 @@ static uint64_t statement_hash(const struct pl_dynamo_request *request)
                               : XXH3_64bits_withSeed(parameters->text.data, parameters->text.len, hash);
 }
 
+/* Up to 0.7.0 several reads had another order, so a token of that time would skip rows. */
+static char token_format(const struct execution *e)
+{
+    return e->walk.read_count > 1 ? 2 : 1;
+}
+
 static void write_token(struct pl_dynamo_request *request, uint32_t at, const struct pl_item *key)
 {
     struct pl_buf token = { 0 }, *out = &request->body;
-    char head[TOKEN_HEAD_BYTES] = { TOKEN_FORMAT };
+    char head[TOKEN_HEAD_BYTES] = { token_format(request->state) };
 
     pl_put_le64(head + 1, statement_hash(request));
     pl_put_le32(head + 9, at);
@@ -97,7 +104,7 @@ static int read_token(struct pl_dynamo_request *request, struct execution *e)
     bytes = pl_arena_alloc(&request->arena, text.len / 4 * 3 + 3);
     if (bytes == NULL)
         return PL_ENOMEM;
-    if (!pl_base64_decode(text, bytes, &len) || len < TOKEN_HEAD_BYTES || bytes[0] != TOKEN_FORMAT)
+    if (!pl_base64_decode(text, bytes, &len) || len < TOKEN_HEAD_BYTES || bytes[0] != token_format(e))
         return wrong_token(request);
     if (pl_get_le64(bytes + 1) != statement_hash(request))
         return foreign_token(request);
@@ -148,7 +155,7 @@ static int look(struct pl_dynamo_request *request)
     op->plan.projection = e->statement.partiql.projection;
     op->plan.filter = e->walk.filter;
     op->asked.walk.of_statement = true;
-    op->asked.walk.filters_entries = !e->walk.filter_beside_key;
+    op->asked.walk.filters_entries = read == NULL || !read->has_impossible_filter;
     op->asked.walk.limit = e->left;
     op->asked.walk.page_bytes = e->page_bytes;
     op->asked.report = pl_dynamo_report_asked(request->input);
@@ -176,8 +183,8 @@ static int begin_select(struct pl_dynamo_request *request, struct execution *e)
     int rc = check_index(request, e);
 
     if (rc == 0)
-        rc =
-            pl_partiql_walk(&s->partiql, &s->keys, &request->arena, &e->walk, pl_operation_why(&request->op));
+        rc = pl_partiql_walk(&s->partiql, &s->keys, s->table, &request->arena, &e->walk,
+                             pl_operation_why(&request->op));
     if (rc == 0)
         rc = read_token(request, e);
     if (rc != 0)
@@ -232,7 +239,9 @@ static int finish_select(struct pl_dynamo_request *request, struct execution *e)
     pl_capacity_add(&e->capacity, &reply->capacity);
     e->page_bytes = reply->page_bytes;
     full = e->page_bytes >= PAGE_BYTES_MAX || (e->left > 0 && reply->scanned >= e->left);
-    if (reply->has_last_key || !more || full || has_filtered_too_long(request, e))
+    /* The refusal of an impossible filter comes on a page of its own. */
+    if (reply->has_last_key || !more || full || has_filtered_too_long(request, e) ||
+        e->walk.reads[e->at + 1].has_impossible_filter)
         return end_page(request, e, more);
     e->left -= e->left > 0 ? (uint32_t)reply->scanned : 0;
     e->at++;
@@ -247,7 +256,11 @@ static int begin_change(struct pl_dynamo_request *request, struct execution *e)
         return foreign_token(request); /* a write has no next page */
     pl_dynamo_operation(request, PL_OP_PUT);
     pl_dynamo_statement_operation(request, &e->statement, &request->op);
-    return PL_DYNAMO_GO_ON;
+    if (request->op.name != PL_OP_CALL || request->context->invocation_id.len == 0)
+        return PL_DYNAMO_GO_ON;
+    /* An SDK repeats a call whose reply is lost. */
+    request->op.asked.token = pl_transaction_implied_token(request->context->invocation_id, &request->arena);
+    return request->op.asked.token.data != NULL ? PL_DYNAMO_GO_ON : PL_ENOMEM;
 }
 
 static int begin(struct pl_dynamo_request *request)

@@ -48,9 +48,24 @@ static uint32_t count_of(const struct pl_dynamo_node *updates, const char *kind)
     return count;
 }
 
-bool pl_dynamo_index_updates_create(const struct pl_dynamo_node *updates)
+struct pl_bytes pl_dynamo_index_updates_created(const struct pl_dynamo_node *updates)
 {
-    return count_of(updates, "Create") > 0;
+    for (const struct pl_dynamo_node *at = updates->first; at != NULL; at = at->next)
+        if (pl_dynamo_has(at, "Create"))
+            return pl_dynamo_get_text(pl_dynamo_get(at, "Create"), "IndexName");
+    return pl_str("");
+}
+
+bool pl_dynamo_index_updates_mix_warmth(const struct pl_dynamo_node *updates, bool changes_throughput)
+{
+    for (const struct pl_dynamo_node *at = updates->first; at != NULL; at = at->next) {
+        const struct pl_dynamo_node *change = change_of(at);
+
+        if (change != NULL && pl_dynamo_has(change, "WarmThroughput") &&
+            (changes_throughput || pl_dynamo_has(change, "ProvisionedThroughput")))
+            return true;
+    }
+    return false;
 }
 
 bool pl_dynamo_index_updates_change_shape(const struct pl_dynamo_node *updates)
@@ -423,6 +438,14 @@ static void write_update(struct pl_buf *out, const struct pl_dynamo_node *input,
     pl_buf_append_byte(out, '}');
 }
 
+static bool is_deleted(const struct pl_dynamo_node *updates, struct pl_bytes name)
+{
+    for (const struct pl_dynamo_node *at = updates != NULL ? updates->first : NULL; at != NULL; at = at->next)
+        if (pl_dynamo_has(at, "Delete") && pl_bytes_equal(index_name(at), name))
+            return true;
+    return false;
+}
+
 void pl_dynamo_index_updates_write(struct pl_buf *out, const struct pl_dynamo_node *input,
                                    const struct pl_table *table, const struct pl_dynamo_node *updates,
                                    bool on_demand)
@@ -431,7 +454,7 @@ void pl_dynamo_index_updates_write(struct pl_buf *out, const struct pl_dynamo_no
 
     pl_buf_append_bytes(out, pl_str(",\"indexes\":{"));
     for (uint32_t i = 0; on_demand && i < table->index_count; i++) {
-        if (!table->indexes[i].global)
+        if (!table->indexes[i].global || is_deleted(updates, table->indexes[i].name))
             continue;
         pl_buf_append(out, ",", !first);
         pl_json_write_string(out, table->indexes[i].name);

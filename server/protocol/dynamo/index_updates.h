@@ -9,7 +9,12 @@
 /** Each has one action, no index is named twice, and at most one action creates or deletes. */
 int pl_dynamo_index_updates_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *updates);
 
-bool pl_dynamo_index_updates_create(const struct pl_dynamo_node *updates);
+/** The name of the index that is created. Empty: none is. */
+struct pl_bytes pl_dynamo_index_updates_created(const struct pl_dynamo_node *updates);
+
+/** True if an index's WarmThroughput changes together with its throughput, or with the table's if `changes_throughput`. */
+bool pl_dynamo_index_updates_mix_warmth(const struct pl_dynamo_node *updates, bool changes_throughput);
+
 bool pl_dynamo_index_updates_change_shape(const struct pl_dynamo_node *updates);
 bool pl_dynamo_index_updates_change_throughput(const struct pl_dynamo_node *updates);
 

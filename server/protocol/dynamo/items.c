@@ -121,8 +121,8 @@ static int begin_item(struct pl_dynamo_request *request, enum pl_operation_name 
     pl_dynamo_operation(request, name);
     op->asked.item = pl_dynamo_node_item(pl_dynamo_get(input, item), &request->bytes);
     op->asked.report = pl_dynamo_report_asked(input);
-    rc = pl_dynamo_take_table(request, pl_dynamo_get_text(input, "TableName"), &op->asked.table_name);
-    return rc != 0 ? rc : pl_dynamo_params_take(request, input, &op->arena, &op->asked.params);
+    op->asked.table_name = pl_dynamo_table_named(request, pl_dynamo_get_text(input, "TableName"));
+    return pl_dynamo_params_take(request, input, &op->arena, &op->asked.params);
 }
 
 static int begin_write(struct pl_dynamo_request *request, enum pl_operation_name name, const char *item,
@@ -149,15 +149,14 @@ static int begin_put(struct pl_dynamo_request *request)
     return rc != 0 ? rc : PL_DYNAMO_GO_ON;
 }
 
-/* The older validator reports this before the depth, and does not count it. */
+/* The older validator reports this before the depth. */
 static int check_very_deep_delete(struct pl_dynamo_request *request)
 {
     enum pl_return_values asked = returns_asked(request->input);
 
     if (asked == PL_RETURN_NONE || asked == PL_RETURN_ALL_OLD)
         return 0;
-    request->sentence = pl_str("ReturnValues can only be ALL_OLD or NONE");
-    return PL_EINVALID;
+    return pl_dynamo_invalid(request, "ReturnValues can only be ALL_OLD or NONE");
 }
 
 static int begin_delete(struct pl_dynamo_request *request)

@@ -197,15 +197,9 @@ enum pl_capacity_report pl_dynamo_report_asked(const struct pl_dynamo_node *stru
     return text.data == NULL ? PL_CAPACITY_NONE : PL_CAPACITY_NONE + pl_dynamo_word(text, words);
 }
 
-int pl_dynamo_take_table(struct pl_dynamo_request *request, struct pl_bytes given, struct pl_bytes *name)
+struct pl_bytes pl_dynamo_table_named(const struct pl_dynamo_request *request, struct pl_bytes given)
 {
-    *name = given;
-    if (!pl_dynamo_arn_is(given))
-        return 0;
-    if (!pl_dynamo_arn_table(given, name))
-        return pl_dynamo_invalid(request, "Invalid TableArn: Invalid ResourceArn provided as input %.*s",
-                                 NAME(given));
-    if (!pl_dynamo_arn_is_own(request, given))
-        return pl_dynamo_error(request, "AccessDeniedException", "Access is denied");
-    return 0;
+    if (pl_dynamo_arn_is(given) && pl_dynamo_arn_is_own(request, given))
+        (void)pl_dynamo_arn_table(given, &given);
+    return given;
 }

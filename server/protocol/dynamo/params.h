@@ -38,7 +38,10 @@ uint32_t pl_dynamo_word(struct pl_bytes text, const char *const *words);
 /** ReturnConsumedCapacity. */
 enum pl_capacity_report pl_dynamo_report_asked(const struct pl_dynamo_node *structure);
 
-/** The table's name, also from its ARN. PL_EINVALID for an ARN that is not a table's. */
-int pl_dynamo_take_table(struct pl_dynamo_request *request, struct pl_bytes given, struct pl_bytes *name);
+/**
+ * The name in a member that has met its constraints, and may be an ARN. The ARN of another account is returned as it is, so no
+ * table is found.
+ */
+struct pl_bytes pl_dynamo_table_named(const struct pl_dynamo_request *request, struct pl_bytes given);
 
 #endif

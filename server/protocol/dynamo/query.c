@@ -158,6 +158,7 @@ static void take_words(struct pl_dynamo_request *request)
     struct pl_operation *op = &request->op;
 
     op->row = write_row;
+    op->asked.table_name = pl_dynamo_table_named(request, pl_dynamo_get_text(input, "TableName"));
     op->asked.walk.index_name = pl_dynamo_get_text(input, "IndexName");
     op->asked.walk.select = select_asked(input);
     op->asked.walk.limit = limit != NULL ? (uint32_t)limit->number : 0;
@@ -184,8 +185,6 @@ static int begin_walk(struct pl_dynamo_request *request, enum pl_operation_name 
         rc = pl_dynamo_legacy_filter(request, input, filter, op);
     if (rc == 0)
         rc = pl_dynamo_legacy_projection(request, input, op);
-    if (rc == 0)
-        rc = pl_dynamo_take_table(request, pl_dynamo_get_text(input, "TableName"), &op->asked.table_name);
     return rc != 0 ? rc : pl_dynamo_params_take(request, input, &op->arena, &op->asked.params);
 }
 
@@ -284,6 +283,49 @@ static int finish_walk(struct pl_dynamo_request *request)
     return 0;
 }
 
+/* `tail` is an encoded sort key. The range of begins_with() starts at a string without its end (model/key.h). */
+static bool is_end_of_range(const struct pl_operation *op, struct pl_bytes tail, struct pl_buf *scratch)
+{
+    const struct pl_plan_walk *walk = &op->plan.walk;
+
+    if (!op->asked.walk.descending)
+        return pl_key_successor(tail, scratch) && pl_bytes_equal(pl_buf_view(scratch), walk->high);
+    pl_buf_append_bytes(scratch, walk->low);
+    pl_buf_append(scratch, "\0\1", 2);
+    return pl_bytes_equal(tail, walk->low) || pl_bytes_equal(tail, pl_buf_view(scratch));
+}
+
+/* Does the key condition allow no key after this one? In an index, more rows can have the same key. */
+static bool is_last_allowed(const struct pl_dynamo_request *request, struct pl_item key)
+{
+    const struct pl_operation *op = &request->op;
+    struct pl_buf tail = { 0 }, scratch = { 0 };
+    struct pl_value value;
+    bool is_last;
+
+    if (op->plan.table == NULL || op->plan.index != NULL || !op->plan.walk.has_sort_condition ||
+        !pl_item_find(key, op->plan.table->keys.sort[0].name, &value))
+        return false;
+    pl_key_append_component(&tail, value);
+    is_last = pl_buf_status(&tail) == 0 && is_end_of_range(op, pl_buf_view(&tail), &scratch) &&
+              pl_buf_status(&scratch) == 0;
+    pl_buf_deinit(&tail);
+    pl_buf_deinit(&scratch);
+    return is_last && !pl_dynamo_is_native_table(request);
+}
+
+static int finish_query(struct pl_dynamo_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    if (op->asked.walk.has_start_key && op->reply.scanned == 0 &&
+        is_last_allowed(request, op->asked.walk.start_key))
+        return pl_dynamo_invalid(request, "The provided starting key does not match the range key predicate");
+    if (op->reply.has_last_key && is_last_allowed(request, op->reply.last_key))
+        op->reply.has_last_key = false;
+    return finish_walk(request);
+}
+
 /* The engine counts key conditions only from three on. DynamoDB also counts two for a key of one attribute. */
 static int query_failed(struct pl_dynamo_request *request)
 {
@@ -303,7 +345,7 @@ static int query_failed(struct pl_dynamo_request *request)
 const struct pl_dynamo_call pl_dynamo_query = { .name = "Query",
                                                 .input = &query_input,
                                                 .begin = begin_query,
-                                                .finish = finish_walk,
+                                                .finish = finish_query,
                                                 .failed = query_failed };
 const struct pl_dynamo_call pl_dynamo_scan = {
     .name = "Scan", .input = &scan_input, .begin = begin_scan, .finish = finish_walk

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "base/timestamp.h"
 #include "model/json/json.h"
 #include "protocol/dynamo/backups.h"
 #include "protocol/dynamo/description.h"
@@ -27,7 +28,7 @@
     }
 
 static const struct pl_dynamo_member backup_members[] = {
-    { "BackupArn", &pl_dynamo_string, true },
+    { "BackupArn", &pl_dynamo_any_arn, true },
     SHARED_MEMBERS,
 };
 static const struct pl_dynamo_shape backup_input =
@@ -352,27 +353,63 @@ static int begin_to_time(struct pl_dynamo_request *request)
     const struct pl_table *source;
     struct pl_bytes name;
     int64_t first_ms;
-    int rc;
 
     if (has_arn == pl_dynamo_has(in, "SourceTableName"))
         return pl_dynamo_invalid(
             request, "Invalid Request: Exactly one of SourceTableArn and SourceTableName is required");
     if (asked.has_time == pl_dynamo_get_bool(in, "UseLatestRestorableTime"))
         return pl_dynamo_invalid(
-            request,
-            "Invalid Request: Exactly one of RestoreDateTime and UseLatestRestorableTime is required");
-    rc = pl_dynamo_take_table(request, pl_dynamo_get_text(in, has_arn ? "SourceTableArn" : "SourceTableName"),
-                              &name);
-    if (rc != 0)
-        return rc;
+            request, asked.has_time ? "Invalid Request: Both RestoreDateTime and UseLatestRestorableTime "
+                                      "cannot be set for point-in-time restore request. Please specify "
+                                      "either RestoreDateTime time or UseLatestRestorableTime"
+                                    : "Invalid Request: Either one of RestoreDateTime or "
+                                      "UseLatestRestorableTime must be specified, but not both");
+    name = pl_dynamo_table_named(request,
+                                 pl_dynamo_get_text(in, has_arn ? "SourceTableArn" : "SourceTableName"));
     source = pl_tables_find_recoverable(request->context->tables, name);
     if (source == NULL)
         return pl_dynamo_backup_refuse_table(request, name);
-    /* The AWS CLI and boto3 send whole seconds, also when they were given the first moment of the history. */
     first_ms = pl_recovery_window(source, 0).earliest_ms;
-    if (asked.has_time && asked.at_ms == first_ms - first_ms % 1000)
+    if (asked.has_time && asked.at_ms < first_ms &&
+        asked.at_ms >= pl_dynamo_recovery_window(source, 0).earliest_ms)
         asked.at_ms = first_ms;
     return begin(request, source, asked);
+}
+
+/* Milliseconds are shown only if there are some. */
+static const char *format_time(int64_t ms, char text[PL_TIMESTAMP_BYTES])
+{
+    char *fraction;
+
+    pl_timestamp_format(ms, text);
+    fraction = strstr(text, ".000Z");
+    if (fraction != NULL)
+        memcpy(fraction, "Z", sizeof "Z");
+    return text;
+}
+
+/* A time inside the window can fail too, for reasons that only the engine's message explains. */
+static int to_time_failed(struct pl_dynamo_request *request)
+{
+    const struct pl_operation *op = &request->op;
+    const struct pl_table *source =
+        pl_tables_find_recoverable(request->context->tables, op->asked.table_name);
+    char asked[PL_TIMESTAMP_BYTES], earliest[PL_TIMESTAMP_BYTES], latest[PL_TIMESTAMP_BYTES];
+    struct pl_recovery_window shown;
+    int64_t at_ms;
+
+    if (op->reply.rc != PL_ERESTORETIME || source == NULL || !op->asked.recovery->has_time)
+        return pl_dynamo_backup_failed(request);
+    at_ms = op->asked.recovery->at_ms;
+    shown = pl_dynamo_recovery_window(source, request->context->now_ms);
+    if (at_ms >= shown.earliest_ms && at_ms <= pl_recovery_window(source, request->context->now_ms).latest_ms)
+        return PL_ERESTORETIME;
+    return pl_operation_refuse(&request->op, PL_ERESTORETIME,
+                               "RestoreDateTime '%s' must be within EarliestRestorableDateTime '%s' and "
+                               "LatestRestorableDateTime '%s' for table '%.*s'",
+                               format_time(at_ms, asked), format_time(shown.earliest_ms, earliest),
+                               format_time(shown.latest_ms, latest), (int)source->name.len,
+                               source->name.data);
 }
 
 static int finish(struct pl_dynamo_request *request)
@@ -394,4 +431,4 @@ const struct pl_dynamo_call pl_dynamo_restore_table_to_point_in_time = { .name =
                                                                          .input = &time_input,
                                                                          .begin = begin_to_time,
                                                                          .finish = finish,
-                                                                         .failed = pl_dynamo_backup_failed };
+                                                                         .failed = to_time_failed };

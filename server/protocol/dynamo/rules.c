@@ -8,14 +8,16 @@
 #define ON_FAILURE "ReturnValuesOnConditionCheckFailure"
 #define OPERATOR   "ConditionalOperator"
 #define RETURNS    "ReturnValues"
+#define TABLE      "TableName"
 
 /* clang-format off */
-static const char *const very_deep_put[]    = { RETURNS, OPERATOR, "Item", ON_FAILURE, CAPACITY, METRICS, NULL };
-static const char *const very_deep_update[] = { CAPACITY, RETURNS, OPERATOR, ON_FAILURE, METRICS, "Key", NULL };
-static const char *const very_deep_delete[] = { RETURNS, OPERATOR, ON_FAILURE, CAPACITY, METRICS, "Key", NULL };
-static const char *const keyless_update[]   = { CAPACITY, "TableName", RETURNS, OPERATOR, "Key", NULL };
+static const char *const very_deep_put[]    = { RETURNS, OPERATOR, "Item", ON_FAILURE, CAPACITY, METRICS, TABLE, NULL };
+static const char *const very_deep_update[] = { CAPACITY, TABLE, RETURNS, OPERATOR, ON_FAILURE, METRICS, "Key", NULL };
+static const char *const very_deep_delete[] = { RETURNS, OPERATOR, ON_FAILURE, CAPACITY, METRICS, "Key", TABLE, NULL };
+static const char *const keyless_update[]   = { CAPACITY, TABLE, RETURNS, OPERATOR, "Key", NULL };
 
-#define DATA_NAME    .table_name = { .length_first = true, .first_alone = true, .empty_is_newer = true }
+#define ITEMS        .is_for_items = true
+#define DATA_NAME    ITEMS, .table_name = { .length_first = true, .first_alone = true, .empty_is_newer = true }
 #define CONTROL_NAME .table_name = { .length_first = true, .in_utf16 = true, .absence_alone = true }
 #define WRITE        .counts_mistakes = true, .conditional_operator = PL_DYNAMO_OPERATOR_OWN_TEXT
 
@@ -23,12 +25,15 @@ static const struct pl_dynamo_rules rules[] = {
     { &pl_dynamo_get_item,                DATA_NAME },
     { &pl_dynamo_put_item,                DATA_NAME, WRITE, .very_deep_order = very_deep_put },
     { &pl_dynamo_delete_item,             DATA_NAME, WRITE, .very_deep_order = very_deep_delete },
-    { &pl_dynamo_update_item,             .table_name.empty_is_newer = true, WRITE, .first_member_alone = true,
+    { &pl_dynamo_update_item,             ITEMS, .table_name.empty_is_newer = true, WRITE, .first_member_alone = true,
                                           .very_deep_order = very_deep_update, .keyless_order = keyless_update },
     { &pl_dynamo_query,                   DATA_NAME, .conditional_operator = PL_DYNAMO_OPERATOR_ALONE },
     { &pl_dynamo_scan,                    DATA_NAME },
     { &pl_dynamo_search_vectors,          DATA_NAME },
-    { &pl_dynamo_batch_write_item,        .older_values = true, .table_keys_last = true },
+    { &pl_dynamo_batch_get_item,          ITEMS },
+    { &pl_dynamo_batch_write_item,        ITEMS, .older_values = true, .table_keys_last = true },
+    { &pl_dynamo_transact_get_items,      ITEMS },
+    { &pl_dynamo_transact_write_items,    ITEMS, .names_deep_placeholder = true },
     { &pl_dynamo_execute_statement,       .older_values = true },
     { &pl_dynamo_batch_execute_statement, .older_values = true },
     { &pl_dynamo_execute_transaction,     .older_values = true },
@@ -36,6 +41,7 @@ static const struct pl_dynamo_rules rules[] = {
     { &pl_dynamo_describe_table,          CONTROL_NAME },
     { &pl_dynamo_update_table,            CONTROL_NAME },
     { &pl_dynamo_delete_table,            CONTROL_NAME },
+    { &pl_dynamo_list_streams,            .table_name.refuses_arn = true },
     { .call = NULL },
 };
 /* clang-format on */

@@ -15,23 +15,27 @@ struct pl_dynamo_name_rules {
     bool first_alone;    /* only the first broken rule is reported */
     bool empty_is_newer; /* an empty name is reported in the newer form */
     bool absence_alone;  /* a missing TableName has a message of its own, whatever else is wrong */
+    bool only_presence;  /* only a missing or empty name is wrong */
+    bool refuses_arn;
 };
 
 /** How a wrong ConditionalOperator is reported. */
 enum pl_dynamo_operator_rule {
     PL_DYNAMO_OPERATOR_AS_ENUM,
     PL_DYNAMO_OPERATOR_OWN_TEXT,
-    PL_DYNAMO_OPERATOR_ALONE, /* its own text is the whole sentence */
+    PL_DYNAMO_OPERATOR_ALONE, /* it is the whole sentence, and is not counted */
 };
 
 struct pl_dynamo_rules {
     const struct pl_dynamo_call *call;
     struct pl_dynamo_name_rules table_name;
     enum pl_dynamo_operator_rule conditional_operator;
-    bool first_member_alone; /* of several wrong members */
-    bool table_keys_last;    /* table names that are keys of a map count only when all else is right */
-    bool counts_mistakes;    /* PL_DYNAMO_ONE_ERROR stands before mistakes in values and expressions */
-    bool older_values;       /* wrong values have the older validator's sentences */
+    bool is_for_items; /* it words a wrong ARN briefly, and denies another account late (dynamo.c) */
+    bool names_deep_placeholder; /* the sentence about a value that is nested too deeply */
+    bool first_member_alone;     /* of several wrong members */
+    bool table_keys_last;        /* table names that are keys of a map count only when all else is right */
+    bool counts_mistakes;        /* PL_DYNAMO_ONE_ERROR stands before mistakes in values and expressions */
+    bool older_values;           /* wrong values have the older validator's sentences */
 
     /*
      * The older validator reads a request with a very deep value, or without a Key. It reports all wrong
@@ -42,7 +46,7 @@ struct pl_dynamo_rules {
 
 #define PL_DYNAMO_ONE_ERROR "1 validation error detected: "
 
-/** Never NULL. A call that is not listed, and NULL, have rules that are all zero. */
+/** Never NULL. A call that is not listed has rules that are all zero. */
 const struct pl_dynamo_rules *pl_dynamo_rules_of(const struct pl_dynamo_call *call);
 
 /**

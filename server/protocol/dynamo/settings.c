@@ -11,11 +11,8 @@
 
 int pl_dynamo_find_table(struct pl_dynamo_request *request, const struct pl_table **out)
 {
-    struct pl_bytes name;
-    int rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &name);
+    struct pl_bytes name = pl_dynamo_table_named(request, pl_dynamo_get_text(request->input, "TableName"));
 
-    if (rc != 0)
-        return rc;
     *out = pl_tables_find(request->context->tables, name);
     if (*out != NULL)
         return 0;

@@ -29,6 +29,7 @@ const struct pl_dynamo_shape pl_dynamo_new_table_name = { .kind = PL_DYNAMO_STRI
 const struct pl_dynamo_shape pl_dynamo_index_name = {
     .kind = PL_DYNAMO_STRING, .has_min = true, .min = 3, .max = 255, .pattern = NAME_PATTERN
 };
+const struct pl_dynamo_shape pl_dynamo_any_arn = { .kind = PL_DYNAMO_STRING, .is_arn = true };
 
 static const struct pl_dynamo_shape attribute_name = { .kind = PL_DYNAMO_STRING, .max = 65535 };
 
@@ -94,7 +95,7 @@ const struct pl_dynamo_shape pl_dynamo_attribute_updates = { .kind = PL_DYNAMO_M
 /* ---- tags ------------------------------------------------------------------------------------------- */
 
 const struct pl_dynamo_shape pl_dynamo_resource_arn = {
-    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = 1283
+    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = 1283, .is_arn = true
 };
 /* Mistakes in a tag have their own sentences (tags.c). */
 static const struct pl_dynamo_member tag_members[] = {

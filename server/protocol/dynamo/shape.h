@@ -36,11 +36,11 @@ struct pl_dynamo_shape {
     bool in_bytes;            /* a string's length is counted in bytes, not in characters */
     bool table_name;          /* a mistake in it is reported alone */
     bool table_keys;          /* the keys of this map are table names */
+    bool is_arn;              /* of something else than a table, or of any resource */
     bool one_level_more;      /* this value may nest one level deeper than an attribute */
 
     /* How a violation is worded. The newer form does not echo the value: "Value at 'Limit' failed ...". */
     bool newer_min, newer_max;
-    bool echoes_json; /* see echo.h */
 
     const struct pl_dynamo_member *members; /* of a structure */
     uint32_t member_count;
@@ -71,7 +71,7 @@ extern const struct pl_dynamo_shape pl_dynamo_report, pl_dynamo_metrics, pl_dyna
 extern const struct pl_dynamo_shape pl_dynamo_attribute_names; /* AttributesToGet */
 extern const struct pl_dynamo_shape pl_dynamo_conditional_operator, pl_dynamo_conditions, pl_dynamo_expected,
     pl_dynamo_attribute_updates;
-extern const struct pl_dynamo_shape pl_dynamo_resource_arn, pl_dynamo_tags;
+extern const struct pl_dynamo_shape pl_dynamo_any_arn, pl_dynamo_resource_arn, pl_dynamo_tags;
 
 /** An AttributeValue as a structure. It is used only to find the first mistake in a wrong value's JSON. */
 extern const struct pl_dynamo_shape pl_dynamo_value_structure;

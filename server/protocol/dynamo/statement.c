@@ -200,6 +200,7 @@ void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
         op->asked.procedure = s->partiql.procedure;
         op->asked.item = s->partiql.item;
         op->asked.report = PL_CAPACITY_NONE;
+        op->asked.answer_form = pl_bytes(NULL, 0);
         return;
     }
     op->name = names[s->partiql.verb];

@@ -2,12 +2,13 @@
 #include "model/json/json.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/description.h"
-#include "protocol/dynamo/params.h"
+#include "protocol/dynamo/key_schema.h"
 #include "protocol/dynamo/stream_names.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
+#define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 /*
@@ -23,7 +24,7 @@ static const struct pl_dynamo_shape page_limit = {
     .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = PAGE_MAX
 };
 static const struct pl_dynamo_shape stream_arn = {
-    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 37, .max = 1024
+    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 37, .max = 1024, .is_arn = true
 };
 static const struct pl_dynamo_shape shard_id = {
     .kind = PL_DYNAMO_STRING, .has_min = true, .min = 28, .max = 65
@@ -68,8 +69,9 @@ static const struct pl_dynamo_member iterator_members[] = {
 static const struct pl_dynamo_shape iterator_input =
     PL_DYNAMO_STRUCTURE_OF("GetShardIteratorInput", iterator_members);
 
+/* It begins with the ARN of its stream. */
 static const struct pl_dynamo_shape iterator = {
-    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = 2048
+    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = 2048, .is_arn = true
 };
 static const struct pl_dynamo_shape records_limit = {
     .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = RECORDS_MAX
@@ -85,6 +87,9 @@ static const struct pl_dynamo_shape records_input =
 
 static int no_stream(struct pl_dynamo_request *request, struct pl_bytes arn)
 {
+    if (request->call == &pl_dynamo_get_shard_iterator)
+        return pl_dynamo_error(request, "ResourceNotFoundException",
+                               "Requested resource not found: Stream does not exist");
     return pl_dynamo_error(request, "ResourceNotFoundException",
                            "Requested resource not found: Stream: %.*s not found", NAME(arn));
 }
@@ -144,7 +149,7 @@ static void write_stream(struct pl_dynamo_request *request, const struct pl_tabl
     pl_buf_append_byte(&request->body, '}');
 }
 
-/* By table, and then by age, because a table may have had several streams. */
+/* By table, and then the newest first, because a table may have had several streams. */
 static int compare_streams(const void *a, const void *b)
 {
     const struct pl_table *left = *(const struct pl_table *const *)a;
@@ -153,9 +158,8 @@ static int compare_streams(const void *a, const void *b)
 
     if (order != 0)
         return order;
-    return left->stream_created_ms < right->stream_created_ms   ? -1
-           : left->stream_created_ms > right->stream_created_ms ? 1
-                                                                : 0;
+    return (left->stream_created_ms < right->stream_created_ms) -
+           (left->stream_created_ms > right->stream_created_ms);
 }
 
 /* All streams that can be read, of one table when `only` is given. NULL: no memory. */
@@ -203,14 +207,11 @@ static uint32_t first_after(const struct pl_table *const *streams, uint32_t coun
 static int begin_list(struct pl_dynamo_request *request)
 {
     struct pl_bytes start = pl_dynamo_get_text(request->input, "ExclusiveStartStreamArn");
-    struct pl_bytes only, after, label;
+    struct pl_bytes after, label;
     uint32_t limit = limit_of(request, PAGE_MAX), count, first = 0, end;
-    const struct pl_table **streams;
-    int rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &only);
+    const struct pl_table **streams =
+        gather_streams(request, pl_dynamo_get_text(request->input, "TableName"), &count);
 
-    if (rc != 0)
-        return rc;
-    streams = gather_streams(request, only, &count);
     if (streams == NULL)
         return PL_ENOMEM;
     if (start.data != NULL && !pl_dynamo_stream_arn_split(start, &after, &label))
@@ -392,12 +393,16 @@ static int take_time(struct pl_dynamo_request *request, bool wanted, int64_t *ou
 {
     const struct pl_dynamo_node *time = pl_dynamo_get(request->input, "Timestamp");
 
-    if (time == NULL)
-        return wanted ? pl_dynamo_invalid(request, "Timestamp is required for this iterator type") : 0;
+    if (time == NULL || time->number == 0)
+        return wanted
+                   ? pl_dynamo_invalid(
+                         request, P "Valid timestamp must be provided when the iterator type is AT_TIMESTAMP")
+                   : 0;
     if (!wanted)
-        return pl_dynamo_invalid(request, "Timestamp must not be specified for this iterator type");
+        return pl_dynamo_invalid(request, P "Timestamp should not be passed for this iterator type");
     if (time->number > request->context->now_ms)
-        return pl_dynamo_invalid(request, "Timestamp must not be in the future");
+        return pl_dynamo_invalid(request,
+                                 P "Timestamp parameter cannot be greater than the current timestamp");
     *out_ms = time->number;
     return 0;
 }
@@ -494,7 +499,7 @@ static int begin_iterator(struct pl_dynamo_request *request)
     if (!pl_dynamo_shard_id_read(id, table->stream_id, &partition) ||
         partition >= request->context->partition_count)
         return pl_dynamo_error(request, "ResourceNotFoundException",
-                               "Requested resource not found: Shard does not exist: %.*s", NAME(id));
+                               "Requested resource not found: Shard does not exist");
     return begin_records(
         request, table, partition,
         asked->by_time || pl_bytes_equal(type, pl_str("LATEST")) ? PL_RECORDS_NEWEST : PL_RECORDS_OLDEST, 0);

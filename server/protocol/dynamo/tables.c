@@ -11,10 +11,8 @@ static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("DescribeTabl
 
 static int begin(struct pl_dynamo_request *request)
 {
-    struct pl_bytes name;
-    int rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &name);
-
-    return rc != 0 ? rc : pl_dynamo_describe(request, name);
+    return pl_dynamo_describe(
+        request, pl_dynamo_table_named(request, pl_dynamo_get_text(request->input, "TableName")));
 }
 
 static int finish_describe(struct pl_dynamo_request *request)

@@ -13,6 +13,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
@@ -84,34 +85,43 @@ static int check_tag(struct pl_dynamo_request *request, const struct pl_dynamo_n
     return rc;
 }
 
-static bool is_earlier(const struct pl_dynamo_node *tags, const struct pl_dynamo_node *tag)
-{
-    for (const struct pl_dynamo_node *at = tags->first; at != tag; at = at->next)
-        if (pl_bytes_equal(pl_dynamo_get_text(at, "Key"), pl_dynamo_get_text(tag, "Key")))
-            return true;
-    return false;
-}
-
 static int refuse_many(struct pl_dynamo_request *request)
 {
     return pl_dynamo_invalid(request, "Number of Tags exceed the current limit for the provided ResourceArn");
 }
 
+static int compare_keys(const void *left, const void *right)
+{
+    return pl_bytes_compare(*(const struct pl_bytes *)left, *(const struct pl_bytes *)right);
+}
+
+/* The list may be far too long to compare all pairs. */
+static int check_distinct(struct pl_dynamo_request *request, const struct pl_dynamo_node *tags)
+{
+    struct pl_bytes *keys = pl_arena_zalloc(&request->arena, tags->count + 1, sizeof *keys);
+    uint32_t count = 0;
+
+    if (keys == NULL)
+        return PL_ENOMEM;
+    for (const struct pl_dynamo_node *at = tags->first; at != NULL; at = at->next)
+        keys[count++] = pl_dynamo_get_text(at, "Key");
+    qsort(keys, count, sizeof *keys, compare_keys);
+    for (uint32_t i = 1; i < count; i++)
+        if (pl_bytes_equal(keys[i - 1], keys[i]))
+            return pl_dynamo_invalid(
+                request, "Duplicate Tag Keys provided as input: Duplicate Tag Key found %.*s", NAME(keys[i]));
+    return 0;
+}
+
 int pl_dynamo_tags_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *tags)
 {
-    if (tags->count > PL_DYNAMO_TAGS_MAX) /* first, because each tag is compared with all before it */
-        return refuse_many(request);
-    for (const struct pl_dynamo_node *at = tags->first; at != NULL; at = at->next) {
-        struct pl_bytes key = pl_dynamo_get_text(at, "Key");
-        int rc = check_tag(request, at);
+    int rc = 0;
 
-        if (rc != 0)
-            return rc;
-        if (is_earlier(tags, at))
-            return pl_dynamo_invalid(
-                request, "Duplicate Tag Keys provided as input: Duplicate Tag Key found %.*s", NAME(key));
-    }
-    return 0;
+    for (const struct pl_dynamo_node *at = tags->first; at != NULL && rc == 0; at = at->next)
+        rc = check_tag(request, at);
+    if (rc == 0)
+        rc = check_distinct(request, tags);
+    return rc == 0 && tags->count > PL_DYNAMO_TAGS_MAX ? refuse_many(request) : rc;
 }
 
 /* ---- the resource ----------------------------------------------------------------------------------- */
@@ -125,7 +135,11 @@ int pl_dynamo_find_resource(struct pl_dynamo_request *request, struct pl_dynamo_
     if (!pl_dynamo_arn_is(arn))
         return pl_dynamo_invalid(request, P "ARNs must start with 'arn:': %.*s", NAME(arn));
     if (!pl_bytes_equal(pl_dynamo_arn_field(arn, PL_DYNAMO_ARN_SERVICE), pl_str("dynamodb")))
-        return pl_dynamo_invalid(request, P "Provided Arn is not a DynamoDB resource arn: %.*s", NAME(arn));
+        return pl_dynamo_invalid(request, P "%s: %.*s",
+                                 request->call == &pl_dynamo_get_resource_policy
+                                     ? "Invalid resource Arn"
+                                     : "Provided Arn is not a DynamoDB resource arn",
+                                 NAME(arn));
     if (pl_bytes_has_prefix(resource, pl_str("table/")) &&
         memmem(resource.data, resource.len, "/index/", 7) != NULL)
         return pl_dynamo_invalid(
@@ -164,9 +178,9 @@ static int find_tags(struct pl_dynamo_request *request, struct place *place)
     if (rc != 0)
         return rc;
     table = place->resource.table;
-    if (table == NULL) /* The spelling is DynamoDB's. */
+    if (table == NULL)
         return pl_dynamo_error(request, "ResourceNotFoundException",
-                               "Requested resource not found: ResourcArn: %.*s not found",
+                               "Requested resource not found: ResourceArn: %.*s not found",
                                NAME(pl_dynamo_get_text(request->input, "ResourceArn")));
     place->metadata = pl_dynamo_metadata_read(table);
     if (place->resource.is_stream) {

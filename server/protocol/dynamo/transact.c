@@ -6,6 +6,7 @@
 #include "protocol/dynamo/consumed.h"
 #include "protocol/dynamo/failure.h"
 #include "protocol/dynamo/params.h"
+#include "protocol/dynamo/settings.h"
 #include "protocol/dynamo/statement.h"
 
 /* TransactWriteItems and TransactGetItems: one operation with a child for each action. */
@@ -169,8 +170,11 @@ static int take_action(struct pl_dynamo_request *request, const struct kind *kin
     int rc;
 
     if (kind == NULL)
-        return pl_dynamo_invalid(request,
-                                 "TransactItems can only contain one of Check, Put, Update or Delete");
+        return pl_dynamo_invalid(
+            request,
+            pl_dynamo_has_members(action)
+                ? "TransactItems can only contain one of Check, Put, Update or Delete"
+                : "Invalid Request: TransactWriteRequest should contain Delete or Put or Update request");
     in = pl_dynamo_get(action, kind->member);
     rc = pl_dynamo_params_check(request, in, kind->params);
     if (rc != 0)
@@ -183,11 +187,8 @@ static int take_action(struct pl_dynamo_request *request, const struct kind *kin
     take_expressions(child, kind, in);
     rc = pl_dynamo_params_take(request, in, &op->arena, &child->asked.params);
     child->asked.params.arena = &child->arena;
-    if (rc == 0)
-        rc = pl_dynamo_check_value(request, pl_dynamo_get(in, kind->item));
-    return rc != 0
-               ? rc
-               : pl_dynamo_take_table(request, pl_dynamo_get_text(in, "TableName"), &child->asked.table_name);
+    child->asked.table_name = pl_dynamo_table_named(request, pl_dynamo_get_text(in, "TableName"));
+    return rc != 0 ? rc : pl_dynamo_check_value(request, pl_dynamo_get(in, kind->item));
 }
 
 /* An action is invalid. The expressions that were taken so far stand before that, and may have an earlier mistake. */
@@ -216,16 +217,34 @@ static int begin_transaction(struct pl_dynamo_request *request, enum pl_operatio
         return PL_ENOMEM;
     for (const struct pl_dynamo_node *at = actions->first; rc == 0 && at != NULL; at = at->next)
         rc = take_action(request, kinds, at);
-    if (rc == PL_EINVALID && request->error_type == NULL)
+    if (rc == PL_EINVALID)
         return first_mistake(op);
     return rc != 0 ? rc : PL_DYNAMO_GO_ON;
+}
+
+static bool asks_for_metrics(const struct pl_dynamo_node *input)
+{
+    return pl_dynamo_has(input, "ReturnItemCollectionMetrics") &&
+           pl_bytes_equal(pl_dynamo_get_text(input, "ReturnItemCollectionMetrics"), pl_str("SIZE"));
+}
+
+void pl_dynamo_take_token(struct pl_dynamo_request *request)
+{
+    static const char *const forms[][2] = { [PL_CAPACITY_NONE] = { "NONE", "NONE SIZE" },
+                                            [PL_CAPACITY_TOTAL] = { "TOTAL", "TOTAL SIZE" },
+                                            [PL_CAPACITY_INDEXES] = { "INDEXES", "INDEXES SIZE" } };
+    struct pl_asked *asked = &request->op.asked;
+
+    asked->token = pl_dynamo_get_text(request->input, "ClientRequestToken");
+    if (asked->token.data != NULL)
+        asked->answer_form = pl_str(forms[asked->report][asks_for_metrics(request->input)]);
 }
 
 static int begin_write(struct pl_dynamo_request *request)
 {
     int rc = begin_transaction(request, PL_OP_TRANSACT_WRITE, write_kinds);
 
-    request->op.asked.token = pl_dynamo_get_text(request->input, "ClientRequestToken");
+    pl_dynamo_take_token(request);
     return rc;
 }
 
@@ -303,7 +322,6 @@ static bool write_table_metrics(struct pl_dynamo_request *request, uint32_t firs
 {
     struct pl_operation *children = request->op.children;
     struct pl_buf *out = &request->body;
-    bool any = false;
 
     if (children[first].plan.table == NULL || !pl_dynamo_has_collections(children[first].plan.table))
         return false;
@@ -311,24 +329,14 @@ static bool write_table_metrics(struct pl_dynamo_request *request, uint32_t firs
         if (pl_bytes_equal(children[i].asked.table_name, children[first].asked.table_name))
             return false;
     pl_buf_append(out, ",", !first_table);
-    pl_json_write_string(out, named_table(request, first));
-    pl_buf_append_bytes(out, pl_str(":["));
-    for (uint32_t i = first; i < request->op.child_count; i++) {
-        if (children[i].name == PL_OP_CONDITION_CHECK ||
-            !pl_bytes_equal(children[i].asked.table_name, children[first].asked.table_name))
-            continue;
-        pl_buf_append(out, ",", any);
-        pl_dynamo_metrics_write(out, &children[i]);
-        any = true;
-    }
-    pl_buf_append_byte(out, ']');
+    pl_dynamo_collections_write(out, named_table(request, first), children + first,
+                                request->op.child_count - first);
     return true;
 }
 
 static int finish_write(struct pl_dynamo_request *request)
 {
-    bool metrics =
-        pl_bytes_equal(pl_dynamo_get_text(request->input, "ReturnItemCollectionMetrics"), pl_str("SIZE"));
+    bool metrics = asks_for_metrics(request->input);
     struct pl_buf *out = &request->body;
     bool first = true;
 

@@ -4,7 +4,10 @@
 
 #include "protocol/dynamo/call.h"
 
-/** Replies of transactions, for actions and for statements. */
+/** What transactions of actions and of statements share. */
+
+/** Give `request->op`, which has its `report`, the ClientRequestToken and the members that a repetition must have too. */
+void pl_dynamo_take_token(struct pl_dynamo_request *request);
 
 /** `"Responses":[{"Item":{..}},{}]`, appended to the body. */
 void pl_dynamo_responses_write(struct pl_dynamo_request *request);

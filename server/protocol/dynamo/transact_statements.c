@@ -93,7 +93,7 @@ static int begin(struct pl_dynamo_request *request)
 
     pl_dynamo_operation(request, PL_OP_TRANSACT_WRITE);
     op->asked.report = pl_dynamo_report_asked(request->input);
-    op->asked.token = pl_dynamo_get_text(request->input, "ClientRequestToken");
+    pl_dynamo_take_token(request);
     op->asked.statements = list->text;
     op->children = pl_arena_zalloc(&op->arena, list->count, sizeof *op->children);
     if (op->children == NULL)

@@ -71,7 +71,7 @@ static const struct pl_dynamo_node *index_updates(const struct pl_dynamo_request
     return global != NULL ? global : list_of(request, "VectorIndexUpdates");
 }
 
-/* An empty OnDemandThroughput or WarmThroughput counts as absent. */
+/* An empty OnDemandThroughput or WarmThroughput asks for nothing. */
 static bool asks(const struct pl_dynamo_request *request, const char *limits)
 {
     return pl_dynamo_has_members(pl_dynamo_get(request->input, limits));
@@ -132,9 +132,15 @@ static int check_warm_alone(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *updates = index_updates(request);
 
-    if (!asks(request, "WarmThroughput"))
+    if (updates != NULL && pl_dynamo_index_updates_mix_warmth(updates, changes_throughput(request)))
+        return pl_dynamo_invalid(request, P "WarmThroughput must be the only operation in the request");
+    if (!has(request, "WarmThroughput"))
         return 0;
-    if (updates != NULL && pl_dynamo_index_updates_create(updates))
+    if (!asks(request, "WarmThroughput"))
+        return pl_dynamo_invalid(
+            request,
+            P "WarmThroughput must have at least one of ReadUnitsPerSecond or WriteUnitsPerSecond specified");
+    if (updates != NULL && pl_dynamo_index_updates_created(updates).len > 0)
         return pl_dynamo_invalid(
             request, P "Create global secondary index cannot be specified when updating WarmThroughput");
     if ((updates != NULL && pl_dynamo_index_updates_change_shape(updates)) || changes_throughput(request) ||
@@ -190,7 +196,7 @@ static int check_consistency(struct pl_dynamo_request *request)
     return 0;
 }
 
-/* A new index may be created with the change to on demand, and so may a stream: neither needs provisioned units. */
+/* With the change to on demand, an index may be created or deleted, or a stream changed: none of them needs provisioned units. */
 static int check_together(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *updates = index_updates(request);
@@ -201,7 +207,7 @@ static int check_together(struct pl_dynamo_request *request)
 
     if (has(request, "StreamSpecification") && throughput && !(only_on_demand && updates == NULL))
         return pl_dynamo_invalid(request, P "You cannot modify stream status while updating table IOPS");
-    if (shapes && changes_throughput(request) && !(only_on_demand && pl_dynamo_index_updates_create(updates)))
+    if (shapes && changes_throughput(request) && !only_on_demand)
         return pl_dynamo_invalid(request, P "You cannot create or delete index while updating table IOPS");
     if (shapes && has(request, "StreamSpecification"))
         return pl_dynamo_invalid(request, P "You cannot create or delete index while changing stream status");
@@ -481,14 +487,18 @@ static int begin_update(struct pl_dynamo_request *request)
 
 static int finish_update(struct pl_dynamo_request *request)
 {
+    const struct pl_dynamo_node *updates = index_updates(request);
+
     if (request->op.name == PL_OP_REGION_ALTER)
         return pl_dynamo_replicas_continue(request);
     if (request->op.name == PL_OP_ALTER)
         return pl_dynamo_describe(request, request->op.asked.table_name);
     pl_buf_append_bytes(&request->body, pl_str("{\"TableDescription\":"));
-    pl_dynamo_description_write(request, has(request, "DeletionProtectionEnabled")
-                                             ? PL_DYNAMO_TABLE_AS_IT_IS
-                                             : PL_DYNAMO_TABLE_UPDATING);
+    if (has(request, "DeletionProtectionEnabled"))
+        pl_dynamo_description_write(request, PL_DYNAMO_TABLE_AS_IT_IS);
+    else
+        pl_dynamo_description_write_updated(
+            request, updates != NULL ? pl_dynamo_index_updates_created(updates) : pl_str(""));
     pl_buf_append_byte(&request->body, '}');
     return 0;
 }

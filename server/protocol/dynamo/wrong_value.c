@@ -171,10 +171,14 @@ int pl_dynamo_refuse_value(struct pl_dynamo_request *request, const struct pl_dy
 
 int pl_dynamo_refuse_placeholder(struct pl_dynamo_request *request, const struct pl_dynamo_node *node)
 {
-    if (!pl_dynamo_is_native_table(request))
+    bool is_native = pl_dynamo_is_native_table(request);
+    bool names_deep = request->input->very_deep || pl_dynamo_rules_of(request->call)->names_deep_placeholder;
+
+    if (!is_native && !(names_deep && says(node, PL_NESTING_EXCEEDED)))
         return pl_dynamo_refuse_value(request, node);
     return pl_dynamo_invalid(request, "ExpressionAttributeValues contains invalid value: %s for key %.*s",
-                             node->why, (int)node->name.len, node->name.data);
+                             is_native ? node->why : PL_DYNAMO_TOO_DEEP, (int)node->name.len,
+                             node->name.data);
 }
 
 int pl_dynamo_refuse_start_key(struct pl_dynamo_request *request, const struct pl_dynamo_node *node)

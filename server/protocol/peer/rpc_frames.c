@@ -70,6 +70,26 @@ static bool take_field(struct pl_bytes *in, struct pl_bytes *out)
     return true;
 }
 
+static void write_host(struct pl_buf *out, const struct pl_rpc_request *request)
+{
+    bool has_id = request->invocation_id.len > 0;
+
+    pl_buf_append_varint(out, (uint32_t)(request->host.len + has_id + request->invocation_id.len));
+    pl_buf_append_bytes(out, request->host);
+    pl_buf_append(out, "\n", has_id);
+    pl_buf_append_bytes(out, request->invocation_id);
+}
+
+static void split_host(struct pl_rpc_request *request)
+{
+    const char *end = memchr(request->host.data, '\n', request->host.len);
+
+    if (end == NULL || end + 1 == request->host.data + request->host.len)
+        return;
+    request->invocation_id = after(request->host, (size_t)(end + 1 - request->host.data));
+    request->host.len = (size_t)(end - request->host.data);
+}
+
 void pl_rpc_write_request(struct pl_buf *out, const struct pl_rpc_request *request)
 {
     char head[REQUEST_HEAD_BYTES] = { (char)request->protocol }, route[ROUTE_BYTES];
@@ -81,7 +101,7 @@ void pl_rpc_write_request(struct pl_buf *out, const struct pl_rpc_request *reque
     pl_buf_append_bytes(out, request->head);
     pl_buf_append_bytes(out, suffix);
     write_field(out, request->body);
-    write_field(out, request->host);
+    write_host(out, request);
     write_field(out, request->region);
     write_field(out, request->account);
     if (request->protocol != PL_RPC_OPERATION)
@@ -116,6 +136,8 @@ int pl_rpc_read_request(struct pl_bytes payload, struct pl_rpc_request *out, str
         request.protocol == PL_RPC_HTTP && request.head.len >= FILL_SUFFIX_LEN &&
         pl_bytes_equal(after(request.head, request.head.len - FILL_SUFFIX_LEN), pl_str(fill_suffix));
     request.head.len -= request.is_fill ? FILL_SUFFIX_LEN : 0;
+    if (request.protocol == PL_RPC_HTTP)
+        split_host(&request);
     request.table_delay_ms = pl_get_le32(payload.data + 1);
     *out = request;
     return 0;

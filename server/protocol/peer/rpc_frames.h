@@ -55,6 +55,8 @@ struct pl_rpc_request {
     struct pl_bytes body; /* the packed modules of a RELOAD; the unpacked body */
     /* HTTP: the answer is that of the node which the client has asked, so these are that node's. */
     struct pl_bytes host, region, account;
+    struct pl_bytes
+        invocation_id; /* of an SDK's call. It travels after `host` and a line feed, which 0.7.0 ignores there */
     uint32_t table_delay_ms;
     bool
         is_fill; /* it has X-Perilune-Fill. That travels as a suffix of `head`, so an older node refuses the call */

@@ -57,7 +57,7 @@ describe("TransactWriteItems", () => {
       ["by a path that leads nowhere", [Update("there", "SET x.y = :v", { ":v": N(1) })], [invalidReason("The document path provided in the update expression is invalid for update")]],
       ["by an attribute that is not there", [Update("there", "SET x = y")], [invalidReason("The provided expression refers to an attribute that does not exist in the item")]],
       ["by an update of the key", [Update("there", "SET p = :v", { ":v": S("x") })], [invalidReason(`${P}Cannot update attribute p. This attribute is part of the key`)]],
-      ["by an update that makes too much", [Update("there", "SET x = :v", { ":v": S("x".repeat(409_600)) })], [invalidReason("Item size to update has exceeded the maximum allowed size")]],
+      ["by an update that makes too much", [Update("there", "SET x = :v", { ":v": S("x".repeat(409_599)) })], [invalidReason("Item size to update has exceeded the maximum allowed size")]],
       ["by the first thing that is wrong", [Put("c1"), Update("there", "SET x = y"), { Put: { TableName: "Indexed", Item: { p: S("a"), g: N(1) } } }], undefined],
     ])
       it(what, async () => {
@@ -108,8 +108,8 @@ describe("TransactWriteItems", () => {
       await db.refuses("TransactWriteItems", { TransactItems: [Put("t2")], ClientRequestToken: "mine" }, "IdempotentParameterMismatchException");
       assert.equal(await db.get("t2"), undefined);
     });
-    it("may ask for its cost the second time", async () => {
-      await write([Put("t3")], { ClientRequestToken: "cost" });
+    it("costs a read the second time", async () => {
+      await write([Put("t3")], { ClientRequestToken: "cost", ReturnConsumedCapacity: "TOTAL" });
       const { ConsumedCapacity } = await write([Put("t3")], { ClientRequestToken: "cost", ReturnConsumedCapacity: "TOTAL" });
       assert.deepEqual(ConsumedCapacity, [{ TableName: "Things", CapacityUnits: 2, ReadCapacityUnits: 2 }]);
     });

@@ -15,5 +15,6 @@ await Promise.all(
     "tables/recovery",
     "tables/tags",
     "protocol/access_keys",
+    "protocol/table_arns",
   ].slice(0, process.env.PL_QUICK ? 1 : Infinity).map((name) => import(`../${name}.test.js`)),
 );

@@ -277,7 +277,9 @@ function select(c, table) {
   };
 }
 
-/** Several values of the partition key are several queries, however long the pages. */
+const ascending = (a, b) => (a.B ? Buffer.compare(Buffer.from(a.B, "base64"), Buffer.from(b.B, "base64")) : a.S.localeCompare(b.S));
+
+/** Several values of the partition key are several queries in ascending order, however long the pages. */
 function selectOfSeveral(c, table) {
   const [name] = TABLES[table].keys;
   const values = distinct(Array.from({ length: 3 }, () => like(c, table, name)));
@@ -290,7 +292,7 @@ function selectOfSeveral(c, table) {
   return {
     table, settle: (answers) => answers.flatMap(({ items, refused }) => refused ?? items),
     left: (TableName) => [["ExecuteStatement", { ...made(TableName), ...page }, byToken]],
-    right: (TableName) => values.map((value) => {
+    right: (TableName) => values.toSorted(ascending).map((value) => {
       const p = new Placeholders();
       return ["Query", { TableName, KeyConditionExpression: `${p.name(name)} = ${p.value(value)}`, ...p.input }, byKey];
     }),

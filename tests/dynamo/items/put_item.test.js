@@ -87,7 +87,7 @@ describe("PutItem", () => {
   it("refuses what is nested too deeply", () => {
     let value = { S: "x" };
     for (let i = 0; i < 32; i++) value = { L: [value] };
-    return putFails({ p: { S: "a" }, v: value }, "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit");
+    return putFails({ p: { S: "a" }, v: value }, counted("Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit"));
   });
 
   it("takes 32 levels", async () => {

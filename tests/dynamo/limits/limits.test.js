@@ -2,6 +2,7 @@
 // How much there may be of everything: what is just allowed, and what is one more.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { attribute, index, KEYS_ONLY, P, useServer } from "../lib/suite.js";
 import { B, L, M, N, NS, S, SS, nested } from "../lib/values.js";
 
@@ -122,11 +123,11 @@ describe("nesting", () => {
       await db.ask("PutItem", { TableName: "Things", Item: { p: S(what), v: make(32) } });
       assert.deepEqual((await db.ask("GetItem", { TableName: "Things", Key: { p: S(what) } })).Item.v, make(32));
     });
-    it(`${what} of 33 levels are not`, () => db.invalid("PutItem", { TableName: "Things", Item: { p: S(what), v: make(33) } }, TOO_DEEP));
+    it(`${what} of 33 levels are not`, () => db.invalid("PutItem", { TableName: "Things", Item: { p: S(what), v: make(33) } }, counted(TOO_DEEP)));
     it(`${what} of 33 levels are not for BatchWriteItem`, () => db.invalid("BatchWriteItem", { RequestItems: { Things: [{ PutRequest: { Item: { p: S(what), v: make(33) } } }] } }, TOO_DEEP));
     it(`${what} of 33 levels are no value of an expression`, () =>
       db.invalid("UpdateItem", { TableName: "Things", Key: { p: S("u") }, UpdateExpression: "SET v = :v", ExpressionAttributeValues: { ":v": make(33) } },
-        TOO_DEEP));
+        counted(TOO_DEEP)));
   }
   it("is counted from where an update puts it", async () => {
     await db.ask("PutItem", { TableName: "Things", Item: { p: S("grow"), m: M({}) } });

@@ -172,7 +172,7 @@ export const LIMITS = {
       create(w, { AttributeDefinitions: [attribute("p"), attribute("s"), ...list(n - 2, (i) => attribute(`a${i}`))] }))),
     limit("`GlobalSecondaryIndexUpdates`", 100, 40, /equal to 100/, passing(/ResourceNotFound|LimitExceeded/, (w, n) =>
       w.api("UpdateTable", { TableName, GlobalSecondaryIndexUpdates: list(n, (i) => ({ Delete: { IndexName: `Index${i}` } })) }))),
-    limit("Characters of an ARN as `TableName`", 1024, 1, /equal to 1024/, passing(/Invalid TableArn/, (w, n) =>
+    limit("Characters of an ARN as `TableName`", 1024, 1, /equal to 1024/, passing(/Table name of ARN/, (w, n) =>
       w.api("GetItem", { TableName: arn(n), Key }))),
     limit("Characters of `ResourceArn`", 1283, 1, /equal to 1283/, passing(/ResourceNotFound|AccessDenied|Invalid TableArn/, (w, n) =>
       w.api("ListTagsOfResource", { ResourceArn: arn(n) }))),

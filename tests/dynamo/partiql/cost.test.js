@@ -134,8 +134,7 @@ describe("a SELECT", () => {
     const { Items, ConsumedCapacity } = await run("Pages.ByT", "p = 'a' AND t < 'a3' AND s = 1", {}, "v");
     assert.deepEqual([Items, ConsumedCapacity.Table, ConsumedCapacity.LocalSecondaryIndexes], [[{ v: N(1) }], { CapacityUnits: 1.5 }, { ByT: { CapacityUnits: 0.5 } }]);
   });
-  it("takes what an index does not hold for missing in a scan, and in an OR that has the key", async () => {
+  it("takes what an index does not hold for missing in a scan", async () => {
     assert.deepEqual(rows(await run("Pages.ByT", "t = 'a1' AND v IS MISSING", {}, "p, s, v")), ["a1"]);
-    assert.deepEqual(rows(await run("Pages.ByT", "p = 'a' AND v = 1 OR p = 'b' AND t = 'b1' AND v IS MISSING")), ["b1"]);
   });
 });

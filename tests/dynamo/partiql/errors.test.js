@@ -66,7 +66,7 @@ const REFUSALS = {
     ["Number underflow. Attempting to store a number with magnitude smaller than supported range under root", set("1e-131", "1e2147483646")],
     ["Negative zero decimal is not supported under key root", set("-«0.0»", "- «0e1»", "-(«.0»)")],
     ["Unsupported data type: size under key root", insert("«size»(a)")],
-    ["Unsupported data type: Id under key root", insert("«q»")],
+    ["Unsupported data type: q under key root", insert("«q»")],
     ["Unsupported data type: Parameter under key root.k", insert("{'k': «?»}")],
     ["Unsupported data type: Parameter under key root[0].k", set("[{'k': «?»}]")],
     ["Empty bags are not supported", set("<<>>")],

@@ -121,10 +121,10 @@ describe("SELECT", () => {
   });
 
   describe("looks through", () => {
-    it("partitions that are listed, in their order", async () =>
-      assert.deepEqual(numbers((await run("SELECT p, s FROM Music WHERE p IN ['c', 'b']")).Items), ["c1", "b1", "b2", "b3"]));
+    it("partitions that are listed, in the order of their keys", async () =>
+      assert.deepEqual(numbers((await run("SELECT p, s FROM Music WHERE p IN ['c', 'b']")).Items), ["b1", "b2", "b3", "c1"]));
     it("partitions that are ORed", async () =>
-      assert.deepEqual(numbers((await run("SELECT p, s FROM Music WHERE p = 'c' OR p = 'b'")).Items), ["c1", "b1", "b2", "b3"]));
+      assert.deepEqual(numbers((await run("SELECT p, s FROM Music WHERE p = 'c' OR p = 'b'")).Items), ["b1", "b2", "b3", "c1"]));
     it("one range in each listed partition", async () =>
       assert.deepEqual(numbers((await run("SELECT p, s FROM Music WHERE p IN ['a','b'] AND s BETWEEN 2 AND 3")).Items), ["a2", "a3", "b2", "b3"]));
     it("everything without WHERE", async () => assert.equal((await run("SELECT p FROM Music")).Items.length, 14));

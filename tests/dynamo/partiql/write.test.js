@@ -76,7 +76,7 @@ describe("INSERT", () => {
     ["an item that is no map", "INSERT INTO Things VALUE 5", MALFORMED],
     ["no item", "INSERT INTO Things VALUE", MALFORMED],
     ["no INTO", "INSERT Things VALUE {'p': 'x'}", MALFORMED],
-    ["names without quotes", "INSERT INTO Things VALUE {p: 'x'}", MALFORMED],
+    ["names without quotes", "INSERT INTO Things VALUE {p: 'x'}", /^Tuple keys must be of type String/],
     ["an end without end", "INSERT INTO Things VALUE {'p': 'x'", MALFORMED],
     ["a set with an element twice", "INSERT INTO Things VALUE {'p': 'x', 'v': <<'a', 'a'>>}", `${P}Input collection [a, a] contains duplicates.`],
     ["values too few", "INSERT INTO Things VALUE {'p': ?, 'v': ?}", "Number of parameters in request and statement don't match.", S("x")],

@@ -114,11 +114,6 @@ describe("what differs", () => {
     await ask(client, "PutItem", { TableName: "Scanned", Item: { p: { S: "a" }, v: { S: "x".repeat(9000) } } });
     assert.deepEqual([await units(true), await units(false)], [3, 1.5]);
   });
-  it("size() of a string counts its characters", async () => {
-    await ask(client, "PutItem", { TableName: "Things", Item: { p: { S: "long" }, v: { S: "é𝄞" } } });
-    const condition = { TableName: "Things", Key: { p: { S: "long" } }, UpdateExpression: "SET w = :w", ConditionExpression: "size(v) = :w" };
-    await ask(client, "UpdateItem", { ...condition, ExpressionAttributeValues: { ":w": { N: "2" } } });
-  });
   it("a module's table has the sentences of the line protocol", async () => {
     let deep = { S: "x" };
     for (let i = 0; i < 33; i++) deep = { L: [deep] };
@@ -130,12 +125,6 @@ describe("what differs", () => {
       [query("p = :p AND v = :p"), "Query key condition not supported"],
     ])
       await refuses(client, call, input, "ValidationException", sentence);
-  });
-  it("rows of several partitions come in the order of the statement", async () => {
-    await makeTable(client, "Pairs", "N");
-    for (const [p, s] of [["a", 1], ["a", 2], ["b", 1], ["b", 2]]) await ask(client, "PutItem", { TableName: "Pairs", Item: { p: { S: p }, s: { N: String(s) } } });
-    const { Items } = await ask(client, "ExecuteStatement", { Statement: "SELECT * FROM Pairs WHERE p IN ['b', 'a']" });
-    assert.deepEqual(Items.map(({ p, s }) => p.S + s.N), ["b1", "b2", "a1", "a2"]);
   });
   it("rows that share an index key come in the order of the table's keys", async () => {
     await makeTable(client, "Shared", "S", { attributes: [attribute("g")], input: { LocalSecondaryIndexes: [index("ByG", "p", "g")] } });

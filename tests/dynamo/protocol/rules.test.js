@@ -24,7 +24,7 @@ describe("the rules of", () => {
   // Each violation as its path and the kind of its constraint. A path in capitals is of the newer form.
   for (const [call, body, ...violations] of [
     ["UpdateItem", { ...T, Key, ...WRONG_WORDS }, RETURNS],
-    ["UpdateItem", { TableName: "ab", ReturnValues: "x", ConditionalOperator: "x", ReturnConsumedCapacity: "x" }, CAPACITY, "tableName length", RETURNS, OPERATOR, "key null"],
+    ["UpdateItem", { TableName: "", ReturnValues: "x", ConditionalOperator: "x", ReturnConsumedCapacity: "x" }, CAPACITY, "tableName length", RETURNS, OPERATOR, "key null"],
     ["UpdateItem", { TableName: "😀😀", Key }, "tableName pattern", "tableName length"],
     ["PutItem", { TableName: "😀😀", Item: Key }, "tableName length"],
     ...["PutItem", "UpdateItem", "DeleteItem", "Query", "Scan"].map((call) => [call, { TableName: "", Key, ...WRONG_WORDS }, "TableName length"]),
@@ -54,7 +54,7 @@ describe("the rules of", () => {
   const actions = (...list) => ({ TransactItems: list.map((more) => ({ Put: { ...T, Item: Key, ...more } })) });
   const [BAD_VALUE, BAD_TEXT] = [{ Item: { p: N("x") } }, { ConditionExpression: "!" }];
   for (const [call, what, body, sentence] of [
-    ["Query", "a wrong ConditionalOperator alone", { ...T, Limit: 0, ...WRONG_WORDS }, "Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"],
+    ["Query", "a wrong ConditionalOperator alone", { ...T, Limit: 0, ...WRONG_WORDS }, "Value 'x' at 'conditionalOperator' failed to satisfy constraint: Member must satisfy enum value set: [AND, OR]"],
     ["BatchGetItem", "a map as compact JSON", '{"RequestItems": {"a \\" b": {"Keys": [ {} ]}}}', /Value '\{"a \\" b":\{"Keys":\[\{\}\]\}\}' at 'requestItems'/],
     ["BatchWriteItem", "a map as Java prints it", { RequestItems: { Things: [] } }, /Value '\{Things=\[\]\}' at 'requestItems' failed to satisfy constraint: Map value/],
     ["BatchExecuteStatement", "statements as Java prints them", { Statements: Array(26).fill({ Statement: "x" }) },

@@ -81,7 +81,7 @@ describe("an iterator at a time", () => {
     }
     times.push(await nextMillisecond());
     const shards = await shardsOf(stream);
-    const records = await Promise.all(shards.map(async (shard) => read(await iteratorAt(shard, 0))));
+    const records = await Promise.all(shards.map(async (shard) => read(await iteratorAt(shard, 1))));
     const all = records.flat(), shard = shards[records.findIndex((list) => list.length > 0)];
     assert.equal(all.length, 9);
     for (const [i, ms] of times.entries()) assert.deepEqual(await read(await iteratorAt(shard, ms)), all.slice(i));
@@ -93,10 +93,10 @@ describe("an iterator at a time", () => {
   it("needs a Timestamp that has passed, which no other iterator takes", async () => {
     const [shard] = await shardsOf((await makeStream("Refusing")).stream);
     for (const [more, message] of [
-      [{}, "Timestamp is required for this iterator type"],
-      [{ Timestamp: Date.now() / 1000 + 3600 }, "Timestamp must not be in the future"],
+      [{}, "One or more parameter values were invalid: Valid timestamp must be provided when the iterator type is AT_TIMESTAMP"],
+      [{ Timestamp: Date.now() / 1000 + 3600 }, "One or more parameter values were invalid: Timestamp parameter cannot be greater than the current timestamp"],
       [{ Timestamp: 1, SequenceNumber: "1".repeat(21) }, "Sequence number must not be specified for this iterator type"],
-      [{ Timestamp: 1, ShardIteratorType: "LATEST" }, "Timestamp must not be specified for this iterator type"],
+      [{ Timestamp: 1, ShardIteratorType: "LATEST" }, "One or more parameter values were invalid: Timestamp should not be passed for this iterator type"],
     ])
       assert.equal((await say("GetShardIterator", { ...shard, ShardIteratorType: "AT_TIMESTAMP", ...more })).message, message);
   });

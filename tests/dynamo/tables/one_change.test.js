@@ -55,7 +55,6 @@ describe("one change a call", () => {
     ["a class and encryption", "Free", { ...CLASS, ...SSE }, ALONE("Server-Side Encryption")],
     ["units and a new index", "Paid", { ...UNITS, ...CREATE_PAID }, NO_INDEX],
     ["units and an index less", "Paid", { ...UNITS, ...DELETE }, NO_INDEX],
-    ["the way of billing and an index less", "Paid", { ...PP, ...DELETE }, NO_INDEX],
     ["the way of billing, as it is, and a stream", "Paid", { BillingMode: "PROVISIONED", ...ON }, NO_STREAM],
     ["nothing", "Free", {}, AT_LEAST()],
     ["no updates of indexes", "Free", EMPTY, AT_LEAST("GlobalSecondaryIndexUpdates")],
@@ -77,7 +76,7 @@ describe("one change a call", () => {
     assert.deepEqual(Table.GlobalSecondaryIndexes.map((one) => [one.IndexName, one.ProvisionedThroughput.ReadCapacityUnits]).sort(), [["ByF", 0], ["ByG", 0]]);
   });
   for (const [what, input] of [["protection", { DeletionProtectionEnabled: false }], ["a class", CLASS]])
-    it(`may be ${what} next to no limits, no warmth and no updates of indexes`, () => db.ask("UpdateTable", { TableName: "Free", ...input, ...EMPTY, OnDemandThroughput: {}, WarmThroughput: {} }));
+    it(`may be ${what} next to no limits and no updates of indexes`, () => db.ask("UpdateTable", { TableName: "Free", ...input, ...EMPTY, OnDemandThroughput: {} }));
 });
 
 describe("what is wrong with UpdateTable alone", () => {

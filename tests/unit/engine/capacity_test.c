@@ -35,19 +35,19 @@ static void a_write_costs_a_unit_for_each_kb_of_the_larger_image(void)
 
 static void a_sum_has_as_many_places_as_a_table_can_have_indexes(void)
 {
-    struct pl_index_capacity indexes[PL_CAPACITY_INDEXES_MAX];
+    struct pl_index_capacity indexes[PL_CAPACITY_CHARGED_MAX];
     struct pl_capacity capacity = { .table_halves = 3, .indexes = indexes };
-    char names[PL_CAPACITY_INDEXES_MAX][8];
+    char names[PL_CAPACITY_CHARGED_MAX][8];
 
-    for (int i = 0; i < PL_CAPACITY_INDEXES_MAX; i++) {
+    for (int i = 0; i < PL_CAPACITY_CHARGED_MAX; i++) {
         snprintf(names[i], sizeof names[i], "I%d", i);
         pl_capacity_add_index(&capacity, pl_str(names[i]), true, 2);
     }
-    CHECK(capacity.index_count == PL_CAPACITY_INDEXES_MAX && capacity.table_halves == 3);
+    CHECK(capacity.index_count == PL_CAPACITY_CHARGED_MAX && capacity.table_halves == 3);
     pl_capacity_add_index(&capacity, pl_str("I24"), true, 2);
     CHECK(capacity.indexes[24].halves == 4 && capacity.table_halves == 3);
     pl_capacity_add_index(&capacity, pl_str("Another"), true, 2);
-    CHECK(capacity.index_count == PL_CAPACITY_INDEXES_MAX && capacity.table_halves == 5);
+    CHECK(capacity.index_count == PL_CAPACITY_CHARGED_MAX && capacity.table_halves == 5);
     CHECK(pl_capacity_total(&capacity) == 3 + 27 * 2);
 }
 

@@ -10,6 +10,8 @@
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
 #include "engine/verify/verify.h"
+#include "model/expr/tree.h"
+#include "model/partiql/partiql.h"
 #include "model/token_home.h"
 #include "model/transaction.h"
 #include "protocol/line/line.h"
@@ -617,6 +619,27 @@ static void the_digest_of_a_token_is_pinned(void)
     CHECK(digest.high == 0xbe7b08cdd1de850c && digest.low == 0x24ce3fb8b83f0902);
 }
 
+/* The wire form of the trees is part of it. */
+static void the_digest_of_statements_is_pinned(void)
+{
+    struct pl_partiql_source source = {
+        .text = pl_str("UPDATE Things SET n = n + 1 REMOVE m[0] WHERE a < 'b' OR NOT c IN [1]")
+    };
+    struct pl_operation child = { .name = PL_OP_UPDATE };
+    struct pl_operation op = { .name = PL_OP_TRANSACT_WRITE, .children = &child, .child_count = 1 };
+    struct pl_partiql statement;
+    struct pl_digest digest;
+
+    CHECK(pl_partiql_parse(&source, &op.arena, &statement, NULL) == 0);
+    CHECK(pl_tree_condition(&op.arena, statement.where, &child.plan.condition) == 0);
+    child.plan.update = statement.update;
+    op.asked.statements = source.text;
+    op.asked.answer_form = pl_str("NONE");
+    CHECK(pl_transaction_digest(&op, &digest) == 0);
+    CHECK(digest.high == 0x12ac6a99dd70bcc6 && digest.low == 0xe23554e4a7738d72);
+    pl_arena_deinit(&op.arena);
+}
+
 static void a_token_in_flight_is_known(void)
 {
     struct pl_operation first, second, other;
@@ -997,6 +1020,7 @@ int main(void)
     RUN(a_read_waits_for_what_it_saw);
     RUN(a_read_of_what_was_lost_fails);
     RUN(the_digest_of_a_token_is_pinned);
+    RUN(the_digest_of_statements_is_pinned);
     RUN(a_token_in_flight_is_known);
     RUN(a_token_survives_a_kill_and_a_checkpoint);
     RUN(a_token_lives_ten_minutes);

@@ -74,7 +74,7 @@ static bool holds(const char *where, const char *json)
 
     snprintf(text, sizeof text, "SELECT * FROM \"Tab\" WHERE %s", where);
     CHECK_MSG(read_statement(&r, text, "{}") == 0, "%s: %s", where, r.why.text);
-    CHECK(pl_partiql_walk(&r.statement, &keys, &r.arena, &walk, &r.why) == 0);
+    CHECK(pl_partiql_walk(&r.statement, &keys, NULL, &r.arena, &walk, &r.why) == 0);
     CHECK(walk.read_count == 0 && walk.filter != NULL);
     item = item_of(&r, json);
     result = pl_condition_test(walk.filter, &item);
@@ -159,7 +159,7 @@ static void plan_of(struct plan *plan, const char *where)
 
     snprintf(text, sizeof text, "SELECT * FROM Tab WHERE %s", where);
     CHECK_MSG(read_statement(&plan->reading, text, "{}") == 0, "%s", plan->reading.why.text);
-    CHECK_MSG(pl_partiql_walk(&plan->reading.statement, &keys, &plan->reading.arena, &plan->walk,
+    CHECK_MSG(pl_partiql_walk(&plan->reading.statement, &keys, NULL, &plan->reading.arena, &plan->walk,
                               &plan->reading.why) == 0,
               "%s", plan->reading.why.text);
 }
@@ -210,7 +210,7 @@ static bool order_refused(const char *text, const char *sentence)
     bool result;
 
     CHECK(read_statement(&r, text, "{}") == 0);
-    result = pl_partiql_walk(&r.statement, &keys, &r.arena, &walk, &r.why) == PL_EINVALID &&
+    result = pl_partiql_walk(&r.statement, &keys, NULL, &r.arena, &walk, &r.why) == PL_EINVALID &&
              strstr(r.why.text, sentence) != NULL;
     end(&r);
     return result;
@@ -354,7 +354,7 @@ static int whole_way(const char *text, struct pl_arena *arena)
     rc = pl_partiql_parse(&source, arena, &statement, &why);
     if (rc != 0)
         return rc;
-    return statement.verb == PL_PARTIQL_SELECT ? pl_partiql_walk(&statement, &keys, arena, &walk, &why)
+    return statement.verb == PL_PARTIQL_SELECT ? pl_partiql_walk(&statement, &keys, NULL, arena, &walk, &why)
                                                : pl_partiql_target(&statement, &keys, arena, &target, &why);
 }
 

@@ -50,8 +50,15 @@ static void read_text(struct reading *r, const char *text)
 {
     *r = (struct reading){ 0 };
     r->rc = pl_dynamo_input_read(&shape, pl_str(text), &r->arena, &r->bytes, &r->input, &r->why);
-    if (r->rc == 0)
-        r->rc = pl_dynamo_constraint_check(NULL, r->input, NULL, &r->arena, &r->violations);
+    if (r->rc == 0) {
+        struct pl_dynamo_request request = {
+            .input = r->input, .context = &(struct pl_dynamo_context){ .account = pl_str("000000000000") }
+        };
+
+        r->rc = pl_dynamo_constraint_check(&request);
+        r->violations = pl_arena_copy(&r->arena, request.sentence);
+        pl_arena_deinit(&request.arena);
+    }
 }
 
 static void forget(struct reading *r)

@@ -47,7 +47,7 @@ static void a_table_may_be_named_by_its_arn(void)
         "{\"ConsumedCapacity\":{\"TableName\":\"arn:aws:dynamodb:us-east-1:000000000000:table/Things\","
         "\"CapacityUnits\":0.5}}");
     CHECK_FAILS(&w, "GetItem", "{\"Key\":{\"id\":{\"S\":\"b\"}},\"TableName\":\"arn:aws:dynamodb:x\"}",
-                "ValidationException", "Invalid TableArn: Invalid ResourceArn provided as input");
+                "ValidationException", "Valid ARN format is");
     world_end(&w);
 }
 

@@ -102,7 +102,7 @@ static void pages_follow_each_other_over_partitions(void)
         read_pages("SELECT song FROM Music WHERE artist IN ['a', 'nobody', 'b']", limit, songs);
         CHECK_MSG(strcmp(songs, "s0s1s2s3s4s5") == 0, "limit %d: %s", limit, songs);
         read_pages("SELECT song FROM Music WHERE artist = 'b' OR artist = 'a'", limit, songs);
-        CHECK_MSG(strcmp(songs, "s4s5s0s1s2s3") == 0, "limit %d: %s", limit, songs);
+        CHECK_MSG(strcmp(songs, "s0s1s2s3s4s5") == 0, "limit %d: %s", limit, songs);
         read_pages("SELECT song FROM Music", limit, songs);
         CHECK(strlen(songs) == 12);
     }

@@ -141,7 +141,7 @@ static void each_change_has_its_record(void)
 static void a_closed_stream_is_listed_and_read_to_its_end(void)
 {
     struct pl_buf all = { 0 };
-    char first[256];
+    char first[256], newest[256];
 
     start();
     CHECK_SAYS(&w, "PutItem", "{\"TableName\":\"Things\",\"Item\":{\"p\":{\"S\":\"a\"}}}", "{}");
@@ -161,9 +161,10 @@ static void a_closed_stream_is_listed_and_read_to_its_end(void)
                 "\"StreamViewType\":\"KEYS_ONLY\"}}",
                 "Things");
     ask_with(STREAMS "ListStreams", "{\"TableName\":\"Things\",\"Limit\":1}%s%s", "", "");
-    CHECK(strcmp(member("LastEvaluatedStreamArn"), first) == 0);
-    ask_with(STREAMS "ListStreams", "{\"ExclusiveStartStreamArn\":\"%s\"}%s", first, "");
-    CHECK(strcmp(member("StreamArn"), first) != 0 && strstr(w.text, "LastEvaluated") == NULL);
+    snprintf(newest, sizeof newest, "%s", member("LastEvaluatedStreamArn"));
+    CHECK(strcmp(newest, first) != 0);
+    ask_with(STREAMS "ListStreams", "{\"ExclusiveStartStreamArn\":\"%s\"}%s", newest, "");
+    CHECK(strcmp(member("StreamArn"), first) == 0 && strstr(w.text, "LastEvaluated") == NULL);
     CHECK_HOLDS(&w, "DeleteTable", "{\"TableName\":\"Things\"}", "DELETING");
     CHECK(gather(&all) == 1);
     pl_buf_deinit(&all);

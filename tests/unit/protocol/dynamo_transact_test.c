@@ -87,7 +87,7 @@ static void what_is_wrong_with_a_transaction_is_said(void)
         { "TransactWriteItems", ALL("{\"Put\":{" ITEM("a") "},\"Delete\":{" KEY("a") "}}"),
           "\"TransactItems can only contain one of Check, Put, Update or Delete\"" },
         { "TransactWriteItems", ALL("{}"),
-          "\"TransactItems can only contain one of Check, Put, Update or Delete\"" },
+          "\"Invalid Request: TransactWriteRequest should contain Delete or Put or Update request\"" },
         { "TransactWriteItems", ALL("{\"Put\":{" ITEM("a") "}},{\"Delete\":{" KEY("a") "}}"),
           "\"Transaction request cannot include multiple operations on one item\"" },
         { "TransactWriteItems", ALL("{\"Update\":{" KEY("a") "}}"),
