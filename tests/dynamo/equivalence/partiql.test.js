@@ -277,7 +277,8 @@ function select(c, table) {
   };
 }
 
-const ascending = (a, b) => (a.B ? Buffer.compare(Buffer.from(a.B, "base64"), Buffer.from(b.B, "base64")) : a.S.localeCompare(b.S));
+const bytesOf = (value) => (value.B ? Buffer.from(value.B, "base64") : Buffer.from(value.S ?? ""));
+const ascending = (a, b) => Buffer.compare(bytesOf(a), bytesOf(b));
 
 /** Several values of the partition key are several queries in ascending order, however long the pages. */
 function selectOfSeveral(c, table) {
