@@ -208,6 +208,16 @@ static enum pl_column_type key_type(const struct pl_table *table, struct pl_byte
     return key == NULL ? PL_COLUMN_UNKNOWN : pl_column_type_of(key->type);
 }
 
+/* A text index also reads lists, so cells in DynamoDB's JSON keep their type. */
+static enum pl_column_type searched_type(const struct pl_table *table, const struct pl_column *column)
+{
+    bool is_text;
+    enum pl_type type = pl_format_searched_type(table, column->name, &is_text);
+
+    return type == 0 || (is_text && count_of(column, KIND(TYPED)) > 0) ? PL_COLUMN_UNKNOWN
+                                                                       : pl_column_type_of(type);
+}
+
 /* Lists and maps may be in plain JSON, or in DynamoDB's. */
 void pl_column_take_table_type(struct pl_column *column, const struct pl_table *table)
 {
@@ -432,6 +442,8 @@ int pl_columns_resolve(struct pl_column *columns, size_t count, const struct pl_
         enum pl_column_type of_key = key_type(table, column->name);
 
         column->type = column->declared != PL_COLUMN_UNKNOWN ? column->declared : of_key;
+        if (column->type == PL_COLUMN_UNKNOWN)
+            column->type = searched_type(table, column);
         if (column->type == PL_COLUMN_UNKNOWN)
             column->type = infer_type(column, &problems);
         if (column->type == PL_COLUMN_N && column->declared == PL_COLUMN_UNKNOWN)

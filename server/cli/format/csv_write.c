@@ -229,8 +229,11 @@ static bool is_inferred(const struct writer *writer, struct attribute *attribute
     const struct pl_table without_indexes = { .keys = writer->job->table->keys,
                                               .ttl_attribute = writer->job->table->ttl_attribute };
     struct pl_column *column = &attribute->column;
+    bool is_text;
+    enum pl_type searched = pl_format_searched_type(writer->job->table, column->name, &is_text);
 
     return !attribute->has_empty_value && !column->is_escaped &&
+           (searched == 0 || pl_column_type_of(searched) == attribute->type) &&
            pl_column_title_parse(column->name).type == PL_COLUMN_UNKNOWN &&
            pl_format_similar_name(writer->job->table, column->name).len == 0 &&
            pl_columns_resolve(column, 1, &without_indexes,

@@ -136,6 +136,34 @@ static struct pl_bytes similar_key(const struct pl_key_schema *keys, struct pl_b
     return pl_str("");
 }
 
+static struct pl_bytes similar_searched_name(const struct pl_index *index, struct pl_bytes name)
+{
+    for (uint8_t i = 0; i < index->text->filter_count; i++)
+        if (pl_name_equal_ignoring_case(index->text->filters[i].name, name))
+            return index->text->filters[i].name;
+    for (uint8_t i = 0; i < index->text->fields.count; i++)
+        if (pl_name_equal_ignoring_case(index->text->fields.list[i].name, name))
+            return index->text->fields.list[i].name;
+    return similar_key(&index->keys, name);
+}
+
+enum pl_type pl_format_searched_type(const struct pl_table *table, struct pl_bytes name, bool *is_text)
+{
+    *is_text = false;
+    for (uint32_t i = 0; i < table->text_index_count; i++) {
+        const struct pl_text_fields *fields = &table->text_indexes[i].text->fields;
+        const struct pl_key_attribute *key = pl_index_find_attribute(&table->text_indexes[i], name);
+
+        if (key != NULL) {
+            *is_text = false;
+            return key->type;
+        }
+        for (uint8_t k = 0; k < fields->count; k++)
+            *is_text |= pl_bytes_equal(fields->list[k].name, name);
+    }
+    return *is_text ? PL_TYPE_S : 0;
+}
+
 bool pl_format_is_defined_name(const struct pl_table *table, struct pl_bytes name)
 {
     return pl_table_find_key(table, name) != NULL || pl_bytes_equal(table->ttl_attribute, name) ||
@@ -145,6 +173,7 @@ bool pl_format_is_defined_name(const struct pl_table *table, struct pl_bytes nam
 struct pl_bytes pl_format_similar_name(const struct pl_table *table, struct pl_bytes name)
 {
     struct pl_bytes found = pl_str("");
+    bool is_text;
 
     if (name.len > 0 && pl_name_equal_ignoring_case(table->ttl_attribute, name))
         found = table->ttl_attribute;
@@ -155,5 +184,10 @@ struct pl_bytes pl_format_similar_name(const struct pl_table *table, struct pl_b
     for (uint32_t i = 0; i < table->attributes.count && found.len == 0; i++)
         if (pl_name_equal_ignoring_case(table->attributes.all[i].name, name))
             found = table->attributes.all[i].name;
-    return found.len == 0 || pl_format_is_defined_name(table, name) ? pl_str("") : found;
+    for (uint32_t i = 0; i < table->text_index_count && found.len == 0; i++)
+        found = similar_searched_name(&table->text_indexes[i], name);
+    return found.len == 0 || pl_format_is_defined_name(table, name) ||
+                   pl_format_searched_type(table, name, &is_text) != 0
+               ? pl_str("")
+               : found;
 }

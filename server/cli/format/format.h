@@ -108,8 +108,11 @@ static inline bool pl_name_equal_ignoring_case(struct pl_bytes a, struct pl_byte
 /** True for a key of the table or of an index, the ttl, and a declared attribute. */
 bool pl_format_is_defined_name(const struct pl_table *table, struct pl_bytes name);
 
+/** The type of a text index's key or filter, or PL_TYPE_S with `*is_text` if it only searches the attribute. 0 for any other name. */
+enum pl_type pl_format_searched_type(const struct pl_table *table, struct pl_bytes name, bool *is_text);
+
 /**
- * The name of an index's key, of the ttl or of a declared attribute that differs from `name` only in letter case. Empty if there is
+ * The name of an index's key, filter or text, of the ttl or of a declared attribute that differs from `name` only in letter case. Empty if there is
  * none, or if the table's definition has `name` itself.
  */
 struct pl_bytes pl_format_similar_name(const struct pl_table *table, struct pl_bytes name);
