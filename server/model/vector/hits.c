@@ -96,15 +96,20 @@ static char *copy(char *to, struct pl_bytes bytes)
 
 int pl_hits_set_reply(struct pl_operation *op, const struct pl_hit *hits, uint32_t count)
 {
+    bool is_part = op->asked.run.epochs.len > 0;
     size_t len = 0, size_bytes = 0;
     char *to;
 
     for (uint32_t i = 0; i < count; i++) {
+        if (is_part && size_bytes > PL_HITS_BYTES_MAX) {
+            count = i;
+            break;
+        }
         len += sizeof(struct head) + hits[i].key.len + hits[i].item.bytes.len;
         len += hits[i].snippets.bytes.len > 0 ? 4 + hits[i].snippets.bytes.len : 0;
         size_bytes += hits[i].item.size_bytes + hits[i].snippets.bytes.len;
     }
-    if (size_bytes > PL_HITS_BYTES_MAX)
+    if (!is_part && size_bytes > PL_HITS_BYTES_MAX)
         return pl_operation_refuse(
             op, PL_EINVALID,
             "the results of the search have more than 16 MB: ask for fewer results or attributes");

@@ -47,7 +47,12 @@ static inline uint32_t pl_hits_wanted(const struct pl_operation *op)
     return op->asked.walk.limit != 0 ? op->asked.walk.limit : PL_HITS_DEFAULT;
 }
 
-/** Copy sorted hits into the operation's reply, and set its count. PL_ENOMEM; PL_EINVALID if they have more than 16 MB. */
+/**
+ * Copy sorted hits into the operation's reply, and set its count. PL_ENOMEM; PL_EINVALID if they have more than 16 MB.
+ *
+ * A group's part of a ring's search instead ends with the first hit beyond that size. If that hit is among the best of the ring, the
+ * whole search fails. Otherwise the later ones are not needed.
+ */
 int pl_hits_set_reply(struct pl_operation *op, const struct pl_hit *hits, uint32_t count);
 
 /** Append a score as a JSON number. */

@@ -86,6 +86,21 @@ describe("text searches of a ring (PL_SEED=" .. seed .. ") #direct", function()
     end
   end)
 
+  it("fail for the size of their hits only where one server would", function()
+    local model = texts.new()
+    finally(ring.close)
+    local nodes = start_groups(model, "1")
+    local client <close> = line_client.connect(nodes.n1.address)
+    local function put(org, no, title, padding)
+      assert.equal("OK",
+        client:ask('PUT Docs {"Org":"%s","No":"%d","Title":"%s","Padding":"%s"}', org, no, title, padding))
+    end
+    for no = 1, 45 do put("large", no, "printer manual", ("x"):rep(399000)) end
+    assert.matches("more than 16 MB", client:ask 'SEARCH Docs/All "printer" LIMIT 100')
+    for no = 1, 59 do put("small" .. no, no, "printer", "") end
+    assert.matches('^END {"count":100,"next"', client:ask 'SEARCH Docs/All "printer" LIMIT 100')
+  end)
+
   it("fail instead of leaving out a group that is missing", function()
     local model = texts.new()
     finally(ring.close)
