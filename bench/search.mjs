@@ -12,7 +12,7 @@ import { startPostgres } from "./support/postgres.mjs";
 import { median, startServer } from "./support/server.mjs";
 
 /** @typedef {{ Word: string, Text: string }} Entry */
-/** @typedef {{ text: string, match: string, fts5: string, tsquery: string }} Query the same in each contender's syntax */
+/** @typedef {{ text: string, match: string, fts5: string, tsquery: string, isFiltered?: boolean }} Query the same in each contender's syntax */
 
 const [quick, scale] = ["--quick", "--scale"].map((flag) => process.argv.includes(flag));
 const directory = resolve(process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench", "search");
@@ -71,6 +71,7 @@ const KINDS = [
   ["any of eight words", 0.1, () => ofWords("any", someWords(8, 1))],
   ["a three-letter prefix", 0.5, () => ofPrefix(headword().slice(0, 3))],
   ["a two-word phrase", 1, () => ofPhrase(someWords(2, 5))],
+  ["a word and a filter, beside one with many values", 1, () => ({ ...ofWords("any", someWords(1, 5)), isFiltered: true })],
 ];
 const rows = KINDS.map(([name, share, make]) => ({ name, queries: Array.from({ length: QUERIES * share }, make) }));
 const tsv = entries.map(({ Word, Text }, i) => `${i + 1}\t${Word}\t${Text}\n`).join("");
@@ -79,7 +80,7 @@ const tsv = entries.map(({ Word, Text }, i) => `${i + 1}\t${Word}\t${Text}\n`).j
 
 function startEmbedded() {
   writeFileSync(`${directory}/texts.tsv`, tsv);
-  writeFileSync(`${directory}/queries.tsv`, rows.flatMap(({ name, queries }) => queries.map((q) => `${name}\t${q.text}\t${q.match}\t${q.fts5}\n`)).join(""));
+  writeFileSync(`${directory}/queries.tsv`, rows.flatMap(({ name, queries }) => queries.map((q) => `${name}\t${q.text}\t${q.match}\t${q.fts5}\t${q.isFiltered ?? false}\n`)).join(""));
   const env = { ...process.env, LUA_CPATH: `${dirname(PROGRAM)}/?.so;;` };
   const child = spawn("lua5.4", ["bench/embedded/search.lua", directory], { env, stdio: ["pipe", "pipe", "inherit"] });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -99,19 +100,20 @@ async function startRival() {
   const { sql, stop } = await startPostgres(`${directory}/postgres`, { settings });
   const WORDS = "setweight(to_tsvector('english', word), 'A') || to_tsvector('english', body)";
   await sql(`CREATE TABLE plain (id int PRIMARY KEY, word text, body text); COPY plain FROM STDIN;\n${tsv}\\.
-    CREATE TABLE texts AS SELECT id, ${WORDS} AS words FROM plain; CREATE INDEX by_text ON texts USING gin (words); VACUUM ANALYZE texts;
-    CREATE FUNCTION search(queries text[]) RETURNS int LANGUAGE plpgsql SET client_min_messages = warning AS $$
+    CREATE TABLE texts AS SELECT id, id % 2 AS kind, ${WORDS} AS words FROM plain; CREATE INDEX by_text ON texts USING gin (words); VACUUM ANALYZE texts;
+    CREATE FUNCTION search(queries text[], is_filtered bool) RETURNS int LANGUAGE plpgsql SET client_min_messages = warning AS $$
     DECLARE typed text; query tsquery; hits int := 0; BEGIN
       FOREACH typed IN ARRAY queries LOOP
         query := to_tsquery('english', typed);
-        hits := hits + (SELECT count(*) FROM (SELECT id FROM texts WHERE words @@ query ORDER BY ts_rank('{0.33, 0, 0, 1}', words, query) DESC LIMIT 10) best);
+        hits := hits + (SELECT count(*) FROM (SELECT id FROM texts WHERE words @@ query AND (NOT is_filtered OR kind = 1)
+          ORDER BY ts_rank('{0.33, 0, 0, 1}', words, query) DESC LIMIT 10) best);
       END LOOP;
       RETURN hits;
     END $$`);
   /** Each session is new, so it runs the queries once before they are measured. @param {string} row */
   async function measure(row) {
     const queries = rows.find(({ name }) => name === row)?.queries ?? [], clock = "\\! cut -d ' ' -f 1 /proc/$PID/schedstat";
-    const search = `SELECT search(ARRAY[${queries.map(({ tsquery }) => `'${tsquery}'`)}]);`;
+    const search = `SELECT search(ARRAY[${queries.map(({ tsquery }) => `'${tsquery}'`)}], ${queries[0].isFiltered ?? false});`;
     const said = await sql(["SELECT pg_backend_pid() AS pid \\gset", "\\setenv PID :pid", search, clock, search, clock].join("\n"));
     const [, beforeNs, hits, afterNs] = said.trim().split("\n").map(Number);
     return [(afterNs - beforeNs) / 1000 / queries.length, hits / queries.length];
@@ -152,7 +154,7 @@ async function latencies(goesOn, request) {
 async function startFilled(count, tenants) {
   const start = () => startServer([PROGRAM], ["--data", `${directory}/${count}-${tenants}`]);
   const keyOf = (/** @type {number} */ Id) => (tenants ? { Org: Id % tenants, Id } : { Id });
-  const itemOf = (/** @type {number} */ Id, at = Id) => ({ ...keyOf(Id), ...entries[at % entries.length] });
+  const itemOf = (/** @type {number} */ Id, at = Id) => ({ ...keyOf(Id), Kind: Id % 2, ...entries[at % entries.length] });
   const ByText = { text: { Word: 3, Text: 1 }, language: "english", partition_key: tenants ? "Org:N" : undefined };
   const first = await start(), writers = Array.from({ length: 32 }, () => lineClient(first.line));
   let next = 0;
@@ -167,8 +169,11 @@ async function startFilled(count, tenants) {
   const begun = performance.now(), server = await start(), [searcher, other] = [lineClient(server.line), lineClient(server.line)];
   return {
     server, begun,
-    search: (/** @type {Query} */ { text, match }, tenant = below(tenants || 1)) =>
-      searcher.ask(`SEARCH Texts/ByText ${JSON.stringify(text)} ${tenants ? `WHERE Org = ${tenant} ` : ""}MATCH ${match.toUpperCase()} SELECT Id`),
+    search(/** @type {Query} */ { text, match, isFiltered }, tenant = below(tenants || 1)) {
+      const where = [tenants && `Org = ${tenant}`, isFiltered && "Kind = 1"].filter(Boolean).join(" AND ");
+      return searcher.ask(`SEARCH Texts/${isFiltered ? "ByKind" : "ByText"} ${JSON.stringify(text)} ${where && `WHERE ${where}`} MATCH ${match.toUpperCase()} SELECT Id`);
+    },
+    addFilters: () => other.ask(`ALTER Texts ${JSON.stringify({ indexes: { ByKind: { ...ByText, filters: ["Kind:N", "Id:N"] } } })}`),
     get: () => other.ask(`GET Texts ${JSON.stringify(keyOf(below(count)))}`),
     put: () => other.ask(`PUT Texts ${JSON.stringify(itemOf(below(count), below(count)))}`),
     megabytes: async () => Number((await other.ask("STATS")).match(/"text_bytes":(\d+)/)?.[1]) / 1e6,
@@ -178,28 +183,33 @@ async function startFilled(count, tenants) {
 
 /** @param {number} count @param {number} tenants @returns {Promise<number[]>} the microseconds of CPU time of a get, and then of each row */
 async function measureServer(count, tenants) {
-  const { server, begun, search, get, put, megabytes, stop } = await startFilled(count, tenants);
-  const all = rows.flatMap(({ queries }) => queries), costs = [];
+  const { server, begun, search, addFilters, get, put, megabytes, stop } = await startFilled(count, tenants);
+  const plain = rows.filter(({ queries }) => !queries[0].isFiltered), all = plain.flatMap(({ queries }) => queries), costs = [];
   let firstMs = 0;
-  /** A search waits for a load only until its deadline. @returns {Promise<unknown>} */
-  const searchFirst = () => search(all[0]).catch((error) => (/RequestLimitExceeded/.test(error.message) ? searchFirst() : Promise.reject(error)));
+  /** A search waits for a load only until its deadline. @param {Query} query @returns {Promise<unknown>} */
+  const searchFirst = (query) => search(query).catch((error) => (/RequestLimitExceeded/.test(error.message) ? searchFirst(query) : Promise.reject(error)));
+  /** @param {(() => Promise<unknown>)[]} requests */
+  async function costOf(requests) {
+    for (const request of requests) await request();
+    const before = cpuSeconds(server.pid);
+    for (const request of requests) await request();
+    return (cpuSeconds(server.pid) - before) * 1e6 / requests.length;
+  }
   const [, gets] = await Promise.all([
-    searchFirst().then(() => (firstMs = performance.now() - begun)),
+    searchFirst(all[0]).then(() => (firstMs = performance.now() - begun)),
     latencies(() => firstMs === 0, async () => Promise.all([get(), pause(1)])),
   ]);
   for (let tenant = 0; tenant < tenants; tenant++) await search(all[0], tenant);
   const size = await megabytes();
   await untilIdle(server);
-  for (const requests of [all.map(() => get), ...rows.map(({ queries }) => queries.map((query) => () => search(query)))]) {
-    for (const request of requests) await request();
-    const before = cpuSeconds(server.pid);
-    for (const request of requests) await request();
-    costs.push((cpuSeconds(server.pid) - before) * 1e6 / requests.length);
-  }
+  costs.push(await costOf(all.map(() => get)));
+  for (const { queries } of plain) costs.push(await costOf(queries.map((query) => () => search(query))));
   const end = performance.now() + SECONDS * 1000, goesOn = () => performance.now() < end;
   const [searches, puts] = await Promise.all([latencies(goesOn, () => search(all[below(all.length)])), latencies(goesOn, put)]);
   printRow(`${rounded(count)}${tenants ? ` in ${rounded(tenants)} tenants` : ""}`, `${rounded(size)} MB`, `${rounded(firstMs)} ms`, `${rounded(gets[gets.length - 1])} ms`,
     ...[0.5, 0.99].map((part) => `${rounded(searches[Math.floor(part * searches.length)])} ms`), rounded(puts.length / SECONDS));
+  await addFilters();
+  for (const { queries } of rows.slice(plain.length)) costs.push(await costOf(queries.map((query) => () => searchFirst(query))));
   await stop();
   return costs;
 }

@@ -29,29 +29,35 @@ local texts = read_table "texts.tsv" -- number, headword, text
 ---@return bench.searcher
 local function open_perilune()
   local db = assert(perilune.open(directory .. "/perilune"))
-  local index = { ByText = { text = { Word = 3, Text = 1 }, language = "english" } }
+  local by_text = { text = { Word = 3, Text = 1 }, language = "english" }
+  local by_kind = { text = by_text.text, language = "english", filters = { "Kind:N", "Id:N" } }
   local options = { any = { project = "Id" }, all = { project = "Id", match = "all" } }
+  local filtered = { project = "Id", where = { Kind = 1 } }
   return {
     fill = function(name, is_indexed)
-      assert(db:create_table { table = name, partition_key = "Id:N", indexes = is_indexed and index or nil })
+      local indexes = is_indexed and { ByText = by_text, ByKind = name == "Texts" and by_kind or nil } or nil
+      assert(db:create_table { table = name, partition_key = "Id:N", indexes = indexes })
       for first = 1, #texts, BATCH do
         local items = {}
         for i = first, math.min(first + BATCH - 1, #texts) do
-          items[#items + 1] = { Id = i, Word = texts[i][2], Text = texts[i][3] }
+          items[#items + 1] = { Id = i, Kind = i % 2, Word = texts[i][2], Text = texts[i][3] }
         end
         assert(db:load(name, items))
         -- A search makes the index take in all writes so far.
         if is_indexed then assert(db:search(name .. "/ByText", "zzzz ")) end
       end
     end,
-    search = function(query) return #assert(db:search("Texts/ByText", query[2], options[query[3]])) end,
+    search = function(query)
+      if query[5] == "true" then return #assert(db:search("Texts/ByKind", query[2], filtered)) end
+      return #assert(db:search("Texts/ByText", query[2], options[query[3]]))
+    end,
   }
 end
 
 ---@return bench.searcher
 local function open_sqlite()
   local db = assert(DBI.Connect("SQLite3", directory .. "/sqlite.db"))
-  local best
+  local best, best_of_kind
   local function run(sql)
     local statement = assert(db:prepare(sql))
     assert(statement:execute())
@@ -64,13 +70,15 @@ local function open_sqlite()
   run "PRAGMA cache_size = -500000"
   return {
     fill = function(name, is_indexed)
-      run(("CREATE TABLE %s (Id INTEGER PRIMARY KEY, Word, Text)"):format(name))
+      run(("CREATE TABLE %s (Id INTEGER PRIMARY KEY, Kind, Word, Text)"):format(name))
       run(("CREATE VIRTUAL TABLE %sIndex USING fts5(Word, Text, content = %s, tokenize = porter)"):format(name, name))
-      local put = assert(db:prepare(("INSERT INTO %s VALUES (?, ?, ?)"):format(name)))
-      local index = "INSERT INTO %sIndex (rowid, Word, Text) SELECT * FROM %s WHERE Id >= %d"
+      local put = assert(db:prepare(("INSERT INTO %s VALUES (?, ?, ?, ?)"):format(name)))
+      local index = "INSERT INTO %sIndex (rowid, Word, Text) SELECT Id, Word, Text FROM %s WHERE Id >= %d"
       for first = 1, #texts, BATCH do
         run "BEGIN"
-        for i = first, math.min(first + BATCH - 1, #texts) do assert(put:execute(i, texts[i][2], texts[i][3])) end
+        for i = first, math.min(first + BATCH - 1, #texts) do
+          assert(put:execute(i, i % 2, texts[i][2], texts[i][3]))
+        end
         if is_indexed then run(index:format(name, name, first)) end
         run "COMMIT"
       end
@@ -79,11 +87,13 @@ local function open_sqlite()
       run "INSERT INTO TextsIndex (TextsIndex) VALUES ('optimize')"
       best = assert(db:prepare(
         "SELECT rowid FROM TextsIndex WHERE TextsIndex MATCH ? ORDER BY bm25(TextsIndex, 3, 1) LIMIT " .. HITS))
+      best_of_kind = assert(db:prepare("SELECT Id FROM TextsIndex JOIN Texts ON Id = TextsIndex.rowid " ..
+        "WHERE TextsIndex MATCH ? AND Kind = 1 ORDER BY bm25(TextsIndex, 3, 1) LIMIT " .. HITS))
     end,
     search = function(query)
-      local count = 0
-      assert(best:execute(query[4]))
-      for _ in best:rows(true) do count = count + 1 end
+      local count, statement = 0, query[5] == "true" and best_of_kind or best
+      assert(statement:execute(query[4]))
+      for _ in statement:rows(true) do count = count + 1 end
       return count
     end,
     size = function() return run "SELECT sum(pgsize) FROM dbstat WHERE name LIKE 'TextsIndex%'" end,
@@ -91,7 +101,7 @@ local function open_sqlite()
 end
 
 local contenders, table_count = { perilune = open_perilune(), sqlite = open_sqlite() }, 0
-local queries = read_table "queries.tsv" -- row, Perilune's text and `match`, FTS5's query
+local queries = read_table "queries.tsv" -- row, Perilune's text and `match`, FTS5's query, is it filtered?
 
 ---@param searcher bench.searcher
 ---@param is_indexed boolean
