@@ -96,11 +96,14 @@ add_library(pl_model STATIC
   text/assigned.c
   text/entry.c
   text/fields.c
+  text/phrases.c
+  text/plain.c
   text/query.c
   text/request.c
   text/score.c
   text/snippet.c
   text/stem.c
+  text/typed.c
   text/unicode.c
   text/words.c
   vector/code.c

@@ -217,6 +217,14 @@ static void add_storage(cJSON *rows, struct pl_node *node, struct pl_host *const
         add_storage_row(rows, node, "full", "has a full disk, and rejects puts");
 }
 
+static void add_text_index(void *rows, const struct pl_text_copy *copy, const char *cause)
+{
+    cJSON *row = add_row(rows, "index", copy->table->name, copy->index->name);
+
+    pl_json_add_text(row, "state", "unsearchable");
+    pl_json_add_text(row, "error", cause);
+}
+
 static void add_replicas(cJSON *json, struct pl_node *node)
 {
     struct pl_host *hosts[PL_RING_HELD_MAX];
@@ -227,6 +235,7 @@ static void add_replicas(cJSON *json, struct pl_node *node)
     for (uint32_t i = 0; i < count; i++) {
         const struct pl_replica *replica = hosts[i]->replica;
 
+        pl_text_copies_report_failures(replica->text_copies, add_text_index, pl_json_get(json, "rows"));
         if (replica->lead == NULL || pl_role_lead_term(replica->role) != 0)
             add_group(json, hosts[i]);
         if (hosts[i]->group == PL_META_GROUP)

@@ -18,9 +18,10 @@ static void compare(const struct pl_text_query *query, struct pl_item item)
     PL_ASSERT(pl_inverted_put(index, query->fields, &(struct pl_inverted_item){ pl_str("key"), item }) == 0);
     PL_ASSERT(pl_ranking_new(index, &(struct pl_ranking_request){ query }, &ranking) == 0);
     PL_ASSERT(pl_ranking_run(ranking, UINT64_MAX) == 0);
-    is_hit = pl_ranking_next(ranking, &ranked) == 1 && pl_text_has_phrases(query, item);
+    is_hit = pl_ranking_next(ranking, &ranked) == 1 &&
+             pl_text_check_phrases(query, pl_ranking_statistics(ranking), item, &ranked.units);
     PL_ASSERT(pl_text_score_item(query, pl_ranking_statistics(ranking), item, &score) == is_hit);
-    PL_ASSERT(!is_hit || score == ranked.score);
+    PL_ASSERT(!is_hit || (score == pl_score_of_units(ranked.units) && score <= ranked.score));
     pl_ranking_free(ranking);
     pl_inverted_free(index);
 }

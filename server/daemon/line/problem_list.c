@@ -249,6 +249,8 @@ static void add_summary(const struct entry *entry)
         pl_reason_set(&summary, 0, "has %.0f dead letter%s", count, plural);
     else if (entry->kind == MIGRATION)
         pl_reason_set(&summary, 0, "has stopped");
+    else if (entry->kind == INDEX && has_state(row, "unsearchable"))
+        pl_reason_set(&summary, 0, "cannot be searched");
     else if (entry->kind == INDEX)
         pl_reason_set(&summary, 0,
                       has_state(row, "paused")    ? "may refuse writes until it is filled"

@@ -64,14 +64,15 @@ bool pl_search_hit_score(const struct pl_operation *op, const struct pl_probe *p
     return true;
 }
 
-int pl_search_hit_meets_condition(const struct pl_operation *op, struct pl_item item)
+/* Returns 1 if the item meets the condition, 0 if not, or PL_ENOMEM. */
+static int meets_condition(const struct pl_operation *op, struct pl_item item)
 {
     struct pl_buf filters = { 0 };
     int rc;
 
     if (op->plan.filter == NULL)
         return 1;
-    pl_text_entry_filters(op->plan.index, item, &filters);
+    pl_text_entry_filters(op->plan.index, PL_TEXT_ALL_FILTERS, item, &filters);
     rc = pl_buf_status(&filters) != 0
              ? PL_ENOMEM
              : pl_condition_test(op->plan.filter, &(struct pl_item){ .bytes = pl_buf_view(&filters) });
@@ -79,16 +80,29 @@ int pl_search_hit_meets_condition(const struct pl_operation *op, struct pl_item 
     return rc;
 }
 
+static bool rank_after_cursor(const struct pl_text_plan *plan, struct pl_hit *hit)
+{
+    hit->rank = -hit->score;
+    return plan->after.key.len == 0 || pl_hit_compare(hit, &plan->after) > 0;
+}
+
 int pl_search_hit_score_text(const struct pl_operation *op, const struct pl_text_statistics *statistics,
                              struct pl_hit *hit)
 {
-    const struct pl_text_plan *plan = op->plan.text;
-    int rc = pl_search_hit_meets_condition(op, hit->item);
+    int rc = meets_condition(op, hit->item);
 
     if (rc > 0)
-        rc = pl_text_score_item(&plan->query, statistics, hit->item, &hit->score);
-    hit->rank = -hit->score;
-    return rc <= 0 ? rc : plan->after.key.len == 0 || pl_hit_compare(hit, &plan->after) > 0;
+        rc = pl_text_score_item(&op->plan.text->query, statistics, hit->item, &hit->score);
+    return rc <= 0 ? rc : rank_after_cursor(op->plan.text, hit);
+}
+
+int pl_search_hit_complete_text(const struct pl_operation *op, const struct pl_text_statistics *statistics,
+                                int64_t units, struct pl_hit *hit)
+{
+    if (!pl_text_check_phrases(&op->plan.text->query, statistics, hit->item, &units))
+        return 0;
+    hit->score = pl_score_of_units(units);
+    return rank_after_cursor(op->plan.text, hit) ? meets_condition(op, hit->item) : 0;
 }
 
 /* ---- what is returned ------------------------------------------------------------------------------- */

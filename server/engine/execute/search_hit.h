@@ -24,12 +24,13 @@ bool pl_search_matches(const struct pl_operation *op, struct pl_item item);
 /** Set the score and the rank from `hit->item`. False: that item is not in the index, or does not meet the condition. */
 bool pl_search_hit_score(const struct pl_operation *op, const struct pl_probe *probe, struct pl_hit *hit);
 
-/** For a text index. Returns 1 if the item meets the condition, 0 if not, or PL_ENOMEM. */
-int pl_search_hit_meets_condition(const struct pl_operation *op, struct pl_item item);
-
 /** For a text index: set the score and the rank. Returns 1, or 0 if the item is no hit or belongs to an earlier page, or PL_ENOMEM. */
 int pl_search_hit_score_text(const struct pl_operation *op, const struct pl_text_statistics *statistics,
                              struct pl_hit *hit);
+
+/** The same, for an item whose texts the index has already scored as `units` (engine/text/ranking.h). */
+int pl_search_hit_complete_text(const struct pl_operation *op, const struct pl_text_statistics *statistics,
+                                int64_t units, struct pl_hit *hit);
 
 /**
  * Replace `hit->item` by the attributes that the search returns. They may be in `bytes`, which is cleared first. The snippets are

@@ -1,9 +1,11 @@
 add_library(pl_engine_text STATIC
+  classes.c
   copies.c
   copy.c
   inverted.c
   memory.c
   name_set.c
+  neighbors.c
   postings.c
   ranking.c
   search.c

@@ -15,7 +15,6 @@ enum {
     NOTES_URGENT_BYTES = 8 << 10, /* fewer wait for the next tick or search */
     NOTES_SPARE_BYTES = 16 << 20, /* beyond the size of their copy, after which a new load is cheaper */
     NOTES_SHARE = 4,              /* all notes together take at most this part of the limit */
-    BRIEF_ITEMS_MAX = 1 << 20,    /* in a larger copy, one note can make a hash table grow for too long */
     WARNING_PERCENT = 80,
     RELIEF_PERCENT = 70,
     RETRY_MS_MIN = 1000,
@@ -45,7 +44,10 @@ struct kept_copy {
     uint64_t noted_bytes;
     atomic_bool is_dropped;
     _Atomic int64_t bytes;
-    bool was_refused; /* the copy before it did not fit. It never changes */
+    bool was_refused;   /* the copy before it did not fit. It never changes */
+    bool is_second_try; /* the copy before it did not fit beside replaced texts. It never changes */
+    bool goes_first;    /* it has made room for another copy, which must not take its own. It never changes */
+    atomic_bool has_garbage;
     uint64_t retry_ns;
 
     /* Under the copy's lock. */
@@ -95,8 +97,11 @@ static struct kept_copy *find_copy(const struct listed_index *listed, uint64_t h
 
 static void enqueue(struct kept_copy *kept)
 {
+    struct pl_list *queue = &kept->keeper->queue;
+
     if (pl_list_is_empty(&kept->in_queue))
-        pl_list_append(&kept->keeper->queue, &kept->in_queue);
+        pl_list_append(kept->goes_first && !atomic_load(&kept->copy.is_loaded) ? queue->next : queue,
+                       &kept->in_queue);
 }
 
 /* A copy that takes half the limit may soon not fit at all, so it counts for the warning. */
@@ -136,7 +141,7 @@ static struct kept_copy *add_copy(struct pl_text_copies *copies, struct listed_i
     kept->copy.table = pl_table_ref(listed->table);
     pl_text_copy_init(&kept->copy);
     pl_list_append(&listed->copies, &kept->in_index);
-    pl_list_init(&kept->in_use_order);
+    pl_list_append(listed->is_by_tenant ? &kept->keeper->by_use : &kept->keeper->whole, &kept->in_use_order);
     pl_list_init(&kept->in_queue);
     enqueue(kept);
     atomic_fetch_add(&kept->keeper->used_bytes, sizeof *kept);
@@ -239,10 +244,23 @@ static bool charge(void *context, int64_t bytes)
     return true;
 }
 
-static void watch_memory(struct pl_text_keeper *keeper)
+static uint64_t needed_bytes(const struct pl_text_keeper *keeper)
 {
     uint64_t used = atomic_load(&keeper->used_bytes), evictable = atomic_load(&keeper->evictable_bytes);
-    uint64_t percent = used > evictable ? (used - evictable) * 100 / keeper->limit_bytes : 0;
+
+    return used > evictable ? used - evictable : 0;
+}
+
+static bool needs_compaction(const struct kept_copy *kept)
+{
+    uint64_t needed = needed_bytes(kept->keeper), limit = kept->keeper->limit_bytes;
+
+    return pl_inverted_needs_compaction(kept->copy.inverted, limit > needed ? limit - needed : 0);
+}
+
+static void watch_memory(struct pl_text_keeper *keeper)
+{
+    uint64_t percent = needed_bytes(keeper) * 100 / keeper->limit_bytes;
 
     if (percent < RELIEF_PERCENT)
         atomic_store(&keeper->has_warned, false);
@@ -274,6 +292,61 @@ static void exchange_notes(struct kept_copy *kept)
     pthread_mutex_unlock(&kept->keeper->lock);
 }
 
+/* Under the lock: replace a copy by one that is loaded again. NULL: no memory. */
+static struct kept_copy *replace(struct kept_copy *kept)
+{
+    struct listed_index *listed = kept->listed;
+
+    drop(kept);
+    return add_copy(kept->owner, listed, kept->copy.hash);
+}
+
+/* Under the lock. False: no other copy has garbage. Those of single partition keys were evicted already. */
+static bool replace_others_with_garbage(const struct kept_copy *kept)
+{
+    bool has_replaced = false;
+
+    PL_LIST_EACH (at, &kept->keeper->whole) {
+        struct kept_copy *other = pl_container_of(at, struct kept_copy, in_use_order);
+
+        if (other == kept || !atomic_load(&other->has_garbage))
+            continue;
+        has_replaced = true;
+        other = replace(other);
+        if (other != NULL) {
+            other->goes_first = true;
+            pl_list_remove(&other->in_queue);
+            enqueue(other);
+        }
+    }
+    return has_replaced;
+}
+
+/* The copy has run out of memory. True: it may fit without garbage, so a new copy has taken its place. */
+static bool load_again(struct kept_copy *kept)
+{
+    bool is_loaded = atomic_load(&kept->copy.is_loaded), may_fit = false;
+    struct kept_copy *next;
+
+    pthread_mutex_lock(&kept->keeper->lock);
+    if (kept->listed != NULL && (is_loaded || !(kept->is_second_try || kept->was_refused)))
+        may_fit = replace_others_with_garbage(kept) || is_loaded;
+    if (may_fit && (next = replace(kept)) != NULL)
+        next->is_second_try = true;
+    pthread_mutex_unlock(&kept->keeper->lock);
+    if (may_fit) {
+        pl_text_copy_fail(&kept->copy, PL_ECONFLICT);
+        wake(kept->keeper);
+    }
+    return may_fit;
+}
+
+static const char *cause_of(int failure)
+{
+    return failure == PL_ELIMIT ? "it does not fit into its memory: raise --text-memory-mb"
+                                : pl_error_sentence(failure);
+}
+
 /* The copy stays listed without its index, so that its searches fail at once for a while. */
 static void fail(struct kept_copy *kept, int rc)
 {
@@ -283,11 +356,10 @@ static void fail(struct kept_copy *kept, int rc)
 
     if (!kept->was_refused || atomic_load(&kept->copy.is_loaded))
         pl_log(keeper->logger, PL_LOG_WARN, "a text index cannot be searched", "%.*s/%.*s: %s",
-               NAME(kept->copy.table->name), NAME(kept->copy.index->name),
-               rc == PL_ELIMIT ? "it does not fit into its memory: raise --text-memory-mb"
-                               : pl_error_sentence(rc));
+               NAME(kept->copy.table->name), NAME(kept->copy.index->name), cause_of(rc));
     pthread_mutex_lock(&keeper->lock);
     kept->retry_ns = retry_ns;
+    atomic_store(&kept->has_garbage, false);
     atomic_store(&kept->copy.failure, rc);
     forget_notes(kept);
     count_notes(keeper, kept->taken_bytes, 0);
@@ -320,7 +392,8 @@ static int apply_notes(struct kept_copy *kept, const struct pl_search_slice *sli
         return 0;
     rc = pl_snapshot_renew(slice->snapshot);
     if (rc == 0)
-        rc = pl_text_copy_apply(copy, slice->snapshot, &kept->keeper->clock, slice->until_ns);
+        rc =
+            pl_text_copy_apply(copy, slice->snapshot, &kept->keeper->clock, slice->until_ns, slice->is_brief);
     if (rc == 0 && copy->notes.len == 0)
         exchange_notes(kept);
     return rc;
@@ -336,14 +409,17 @@ static bool work_on(struct kept_copy *kept, const struct pl_search_slice *slice,
         return false;
     if (!atomic_load(&copy->is_loaded))
         rc = load(kept, slice);
-    else if (may_compact && pl_inverted_needs_compaction(copy->inverted))
+    else if (may_compact && needs_compaction(kept))
         rc = pl_text_copy_compact(copy);
     else
         rc = atomic_load(&copy->is_compacting) ? 0 : apply_notes(kept, slice);
-    if (rc != 0)
-        fail(kept, rc);
-    return rc == 0 && (!atomic_load(&copy->is_loaded) || copy->notes.len > 0 ||
-                       pl_inverted_needs_compaction(copy->inverted));
+    if (rc != 0) {
+        if (rc != PL_ELIMIT || !load_again(kept))
+            fail(kept, rc);
+        return false;
+    }
+    atomic_store(&kept->has_garbage, pl_inverted_has_garbage(copy->inverted));
+    return !atomic_load(&copy->is_loaded) || copy->notes.len > 0 || needs_compaction(kept);
 }
 
 /* ---- the keeper ------------------------------------------------------------------------------------- */
@@ -353,6 +429,7 @@ void pl_text_keeper_init(struct pl_text_keeper *keeper)
     pthread_mutex_init(&keeper->lock, NULL);
     pthread_cond_init(&keeper->rested, NULL);
     pl_list_init(&keeper->by_use);
+    pl_list_init(&keeper->whole);
     pl_list_init(&keeper->queue);
     pl_list_init(&keeper->garbage);
 }
@@ -546,6 +623,30 @@ const struct pl_text_source *pl_text_copies_source(const struct pl_text_copies *
     return &copies->source;
 }
 
+void pl_text_copies_report_failures(struct pl_text_copies *copies,
+                                    void (*report)(void *state, const struct pl_text_copy *copy,
+                                                   const char *cause),
+                                    void *state)
+{
+    if (copies->source.keeper == NULL)
+        return;
+    pthread_mutex_lock(&copies->source.keeper->lock);
+    PL_LIST_EACH (at, &copies->indexes) {
+        struct listed_index *listed = pl_container_of(at, struct listed_index, link);
+
+        PL_LIST_EACH (each, &listed->copies) {
+            const struct kept_copy *kept = pl_container_of(each, struct kept_copy, in_index);
+            int failure = atomic_load(&kept->copy.failure);
+
+            if (failure != 0 || (kept->was_refused && !atomic_load(&kept->copy.is_loaded))) {
+                report(state, &kept->copy, cause_of(failure != 0 ? failure : PL_ELIMIT));
+                break;
+            }
+        }
+    }
+    pthread_mutex_unlock(&copies->source.keeper->lock);
+}
+
 /* ---- writes ----------------------------------------------------------------------------------------- */
 
 static bool may_cover(const struct pl_text_copies *copies, struct pl_bytes key)
@@ -657,9 +758,7 @@ static struct kept_copy *find_or_add(struct pl_text_copies *copies, struct liste
 
     if (kept != NULL && (failure == 0 || pl_clock_monotonic_ns(&kept->keeper->clock) < kept->retry_ns))
         return kept;
-    if (kept != NULL)
-        drop(kept);
-    kept = add_copy(copies, listed, hash);
+    kept = kept != NULL ? replace(kept) : add_copy(copies, listed, hash);
     if (kept != NULL)
         kept->was_refused = failure == PL_ELIMIT;
     return kept;
@@ -680,8 +779,7 @@ int pl_text_copies_hold(struct pl_text_copies *copies, const struct pl_table *ta
         kept->holds++;
         *out = (struct pl_text_hold){ .copy = &kept->copy, .noted_bytes = kept->noted_bytes };
         pl_list_remove(&kept->in_use_order);
-        if (listed->is_by_tenant)
-            pl_list_append(&keeper->by_use, &kept->in_use_order);
+        pl_list_append(listed->is_by_tenant ? &keeper->by_use : &keeper->whole, &kept->in_use_order);
     }
     pthread_mutex_unlock(&keeper->lock);
     return listed == NULL ? PL_ENOTFOUND : kept == NULL ? PL_ENOMEM : 0;
@@ -726,6 +824,7 @@ int pl_text_copies_catch_up(struct pl_text_copies *copies, struct pl_text_hold *
     struct pl_text_copy *copy = hold->copy;
     bool is_alone = copies->source.keeper->wake == NULL;
     int rc = atomic_load(&copy->failure);
+    uint64_t applied_bytes;
 
     if (rc != 0)
         return rc;
@@ -739,10 +838,9 @@ int pl_text_copies_catch_up(struct pl_text_copies *copies, struct pl_text_hold *
         return rc;
     if ((slice->is_brief ? pthread_rwlock_trywrlock(&copy->lock) : pthread_rwlock_wrlock(&copy->lock)) != 0)
         return PL_TEXT_BLOCKED;
-    if (slice->is_brief && copy->inverted != NULL && pl_inverted_item_count(copy->inverted) > BRIEF_ITEMS_MAX)
-        rc = PL_TEXT_BLOCKED;
-    else
-        work_on(kept_of(copy), slice, is_alone);
+    applied_bytes = atomic_load(&copy->applied_bytes);
+    work_on(kept_of(copy), slice, is_alone);
     pthread_rwlock_unlock(&copy->lock);
-    return rc != 0 ? rc : PL_TEXT_MORE;
+    return slice->is_brief && atomic_load(&copy->applied_bytes) == applied_bytes ? PL_TEXT_BLOCKED
+                                                                                 : PL_TEXT_MORE;
 }

@@ -13,6 +13,8 @@
  *
  * If an index has its table's partition key, each value has a copy, which its first search loads. When memory is short, those that
  * were searched least recently are dropped. Any other index has one copy, which is loaded in the background.
+ *
+ * Replaced texts take memory until a compaction. If that is why a copy does not fit, the copies that have them are loaded again.
  */
 struct pl_text_keeper {
     uint64_t limit_bytes;
@@ -29,6 +31,7 @@ struct pl_text_keeper {
     pthread_cond_t rested;
     uint64_t note_bytes;
     struct pl_list by_use;          /* copies of one partition key, the least recently searched first */
+    struct pl_list whole;           /* the other copies */
     struct pl_list queue;           /* copies that may have work */
     struct pl_list garbage;         /* copies that only have to be freed */
     struct pl_text_copies *working; /* whose copy pl_text_keeper_work() has now */
@@ -64,6 +67,12 @@ struct pl_text_copies *pl_text_copies_new(const struct pl_text_source *source);
 void pl_text_copies_free(struct pl_text_copies *copies);
 
 const struct pl_text_source *pl_text_copies_source(const struct pl_text_copies *copies);
+
+/** Call `report` for each index that has a copy whose searches fail, with the cause. Any thread. It runs under the keeper's lock. */
+void pl_text_copies_report_failures(struct pl_text_copies *copies,
+                                    void (*report)(void *state, const struct pl_text_copy *copy,
+                                                   const char *cause),
+                                    void *state);
 
 /* ---- the shard's thread ---- */
 

@@ -20,6 +20,7 @@ struct bucket {
 struct work {
     struct pl_text_copy *copy;
     struct pl_snapshot *snapshot;
+    bool is_brief, has_stopped;
     struct pl_buf tenant, filters, full_keys;
 };
 
@@ -128,7 +129,7 @@ static int put_item(struct work *work, uint16_t partition, struct pl_bytes key, 
         return 0;
     }
     if (index->text->filter_count > 0)
-        pl_text_entry_filters(index, item, &work->filters);
+        pl_text_entry_filters(index, PL_TEXT_ALL_FILTERS, item, &work->filters);
     if (pl_buf_status(&work->tenant) != 0 || pl_buf_status(&work->filters) != 0)
         return PL_ENOMEM;
     entry.tenant = pl_buf_view(&work->tenant);
@@ -158,12 +159,17 @@ static int put_record(struct work *work, struct pl_bytes store_key, struct pl_by
                : remember_bucket(work->copy, store_key, pl_buf_view(&work->full_keys));
 }
 
-static int read_again(struct work *work, struct pl_bytes store_key)
+static int apply_note(struct work *work)
 {
-    struct pl_bytes record;
+    size_t end = work->copy->notes_at;
+    struct pl_bytes store_key = key_at(work->copy->notes.data, &end), record;
     int rc = pl_snapshot_get(work->snapshot, store_key, &record);
 
-    if (rc == 0)
+    work->has_stopped =
+        rc == 0 && work->is_brief && !pl_inverted_puts_quickly(work->copy->inverted, record.len);
+    if (!work->has_stopped)
+        work->copy->notes_at = end;
+    if (rc == 0 && !work->has_stopped)
         rc = put_record(work, store_key, record);
     else if (rc == PL_ENOTFOUND && !forget_bucket(work->copy, store_key, pl_str("")))
         pl_inverted_remove(work->copy->inverted, full_key_of(store_key));
@@ -172,15 +178,16 @@ static int read_again(struct work *work, struct pl_bytes store_key)
 }
 
 int pl_text_copy_apply(struct pl_text_copy *copy, struct pl_snapshot *snapshot, const struct pl_clock *clock,
-                       uint64_t until_ns)
+                       uint64_t until_ns, bool is_brief)
 {
-    struct work work = { .copy = copy, .snapshot = snapshot };
+    struct work work = { .copy = copy, .snapshot = snapshot, .is_brief = is_brief };
     size_t from = copy->notes_at;
     int rc;
 
     do
-        rc = read_again(&work, key_at(copy->notes.data, &copy->notes_at));
-    while (rc == 0 && copy->notes_at < copy->notes.len && pl_clock_monotonic_ns(clock) < until_ns);
+        rc = apply_note(&work);
+    while (rc == 0 && !work.has_stopped && copy->notes_at < copy->notes.len &&
+           pl_clock_monotonic_ns(clock) < until_ns);
     end_work(&work);
     if (rc != 0)
         return rc;

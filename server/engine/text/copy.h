@@ -50,9 +50,12 @@ void pl_text_copy_note(struct pl_buf *notes, struct pl_bytes store_key);
  */
 int pl_text_copy_load(struct pl_text_copy *copy, struct pl_snapshot *snapshot, const struct pl_clock *clock,
                       uint64_t until_ns);
-/** The copy is loaded, and `notes` is not empty. It is freed when all of it is applied. */
+/**
+ * The copy is loaded, and `notes` is not empty. It is freed when all of it is applied. With `is_brief` it stops before an item that
+ * would take long, even if that is the first.
+ */
 int pl_text_copy_apply(struct pl_text_copy *copy, struct pl_snapshot *snapshot, const struct pl_clock *clock,
-                       uint64_t until_ns);
+                       uint64_t until_ns, bool is_brief);
 /** Do one step. */
 int pl_text_copy_compact(struct pl_text_copy *copy);
 

@@ -2,10 +2,17 @@
 #include "engine/text/inverted_internal.h"
 
 #include "base/prefetch.h"
+#include "engine/text/neighbors.h"
 #include "model/text/stem.h"
 
 /* The work of one call of a compaction, and of its parts, in postings. */
 enum { COMPACTION_STEPS = 100000, STEPS_OF_ITEM = 30, STEPS_OF_TERM = 100 };
+
+enum {
+    GROUPING_STEP_CLASSES = 2000,
+    QUICK_ITEM_BYTES_MAX = 2048, /* each of its words may be new, and some stemmers take microseconds */
+    TERMS_PER_BYTE_MAX = 2,
+};
 
 /* A compaction copies the live items, and then moves the terms one by one. So most postings exist only once at any time. */
 struct pl_text_compaction {
@@ -16,17 +23,16 @@ struct pl_text_compaction {
 
 static void init_contents(struct pl_text_contents *contents)
 {
-    *contents = (struct pl_text_contents){ .keys.value_size = sizeof(struct pl_text_entry),
-                                           .classes.value_size = sizeof(struct pl_text_class),
-                                           .tenants.value_size = sizeof(uint32_t) };
+    *contents = (struct pl_text_contents){ .keys.value_size = sizeof(struct pl_text_entry) };
+    pl_text_classes_init(&contents->classes);
     pl_vocabulary_init(&contents->vocabulary);
 }
 
 static void deinit_contents(struct pl_text_contents *contents, struct pl_text_memory *memory)
 {
     pl_name_set_deinit(&contents->keys, memory);
-    pl_name_set_deinit(&contents->classes, memory);
-    pl_name_set_deinit(&contents->tenants, memory);
+    pl_text_classes_deinit(&contents->classes, memory);
+    pl_text_memory_free(memory, contents->neighbors, contents->neighbors_capacity);
     pl_vocabulary_deinit(&contents->vocabulary, memory);
     pl_text_memory_free(memory, contents->live, contents->live_capacity * sizeof *contents->live);
 }
@@ -83,76 +89,49 @@ uint32_t pl_inverted_item_count(const struct pl_inverted *index)
 
 /* ---- numbers ---------------------------------------------------------------------------------------- */
 
-static int add_class(struct pl_text_contents *contents, struct pl_text_memory *memory, struct pl_bytes tenant,
-                     struct pl_bytes filters, uint32_t *out)
-{
-    const uint32_t no_class = PL_NO_NAME;
-    uint32_t tenant_number, old_count = contents->classes.count;
-    struct pl_text_class class = { 0 };
-    struct pl_buf name = { 0 };
-    int rc = pl_name_set_find_or_add(&contents->tenants, memory, tenant, &no_class, &tenant_number);
-
-    if (rc != 0)
-        return rc;
-    class.next_of_tenant = *pl_text_latest_class(contents, tenant_number);
-    pl_buf_append(&name, &tenant_number, sizeof tenant_number);
-    pl_buf_append_bytes(&name, filters);
-    rc = pl_buf_status(&name);
-    if (rc == 0)
-        rc = pl_name_set_find_or_add(&contents->classes, memory, pl_buf_view(&name), &class, out);
-    if (contents->classes.count > old_count)
-        *pl_text_latest_class(contents, tenant_number) = old_count;
-    pl_buf_deinit(&name);
-    return rc;
-}
-
-static struct pl_bytes tenant_of(const struct pl_text_contents *contents, uint32_t class)
-{
-    return pl_name_set_at(&contents->tenants, pl_get_le32(pl_name_set_at(&contents->classes, class).data));
-}
-
-/* The new number is dead, so that it can get its postings before it counts. */
+/* The new number is dead, so that it can get its postings and its `neighbors_size` bytes before it counts. */
 static int add_number(struct pl_text_contents *contents, struct pl_text_memory *memory, struct pl_bytes key,
-                      const struct pl_text_entry *entry, uint32_t *out)
+                      struct pl_text_entry entry, size_t neighbors_size, uint32_t *out)
 {
     uint32_t next = contents->keys.count;
+    uint64_t neighbors_end = pl_text_neighbors_start(contents, next) + neighbors_size;
     int rc = pl_text_memory_reserve(memory, &contents->live, &contents->live_capacity, next / 64 + 1,
                                     sizeof *contents->live);
 
+    entry.neighbors_end = (uint32_t)neighbors_end;
+    if (rc == 0) /* the extra byte gives even empty neighbors an address */
+        rc = pl_text_memory_reserve(memory, &contents->neighbors, &contents->neighbors_capacity,
+                                    neighbors_end + 1, 1);
     if (rc == 0)
-        rc = pl_name_set_add(&contents->keys, memory, key, entry, out);
+        rc = pl_name_set_add(&contents->keys, memory, key, &entry, out);
     if (rc != 0)
         return rc;
     if (next % 64 == 0)
         contents->live[next / 64] = 0;
-    contents->dead_length += entry->length;
+    contents->dead_length += entry.length;
     return 0;
 }
 
 static void make_live(struct pl_text_contents *contents, uint32_t number)
 {
     const struct pl_text_entry *entry = pl_text_entry_at(contents, number);
-    struct pl_text_class *class = pl_text_class_at(contents, entry->class);
 
     pl_bit_set(contents->live, number);
     contents->live_count++;
     contents->live_length += entry->length;
     contents->dead_length -= entry->length;
-    class->item_count++;
-    class->total_length += entry->length;
+    pl_text_classes_count(&contents->classes, entry->class, 1, entry->length);
 }
 
 static void make_dead(struct pl_text_contents *contents, uint32_t number)
 {
     const struct pl_text_entry *entry = pl_text_entry_at(contents, number);
-    struct pl_text_class *class = pl_text_class_at(contents, entry->class);
 
     pl_bit_clear(contents->live, number);
     contents->live_count--;
     contents->live_length -= entry->length;
     contents->dead_length += entry->length;
-    class->item_count--;
-    class->total_length -= entry->length;
+    pl_text_classes_count(&contents->classes, entry->class, -1, entry->length);
 }
 
 static uint32_t find_live(const struct pl_text_contents *contents, struct pl_bytes key)
@@ -176,6 +155,7 @@ void pl_inverted_remove(struct pl_inverted *index, struct pl_bytes key)
 /* The words of an item. Their frequencies are in the terms. */
 struct tally {
     struct pl_buf terms; /* the numbers of the distinct ones */
+    struct pl_buf pairs; /* the hashes of neighbors */
     uint32_t length;
 };
 
@@ -184,6 +164,8 @@ static int tally_string(struct pl_inverted *index, struct pl_bytes text, uint32_
     struct pl_vocabulary *vocabulary = &index->contents.vocabulary;
     struct pl_words words;
     struct pl_word word;
+    uint32_t last_hash = 0;
+    bool is_first = true;
 
     pl_words_init_with_i(&words, text, pl_language_small_i(index->language));
     while (pl_words_take(&words, &word)) {
@@ -201,9 +183,16 @@ static int tally_string(struct pl_inverted *index, struct pl_bytes text, uint32_
         if (tally->terms.failed)
             return PL_ENOMEM;
         term->frequency += weight;
-        tally->length += word.kind == PL_WORD_PAIR ? 0 : weight;
+        if (pl_word_is_repetition(&word))
+            continue;
+        if (!is_first)
+            pl_buf_append(&tally->pairs, &(uint32_t){ pl_phrase_hash_pair(last_hash, term->hash) },
+                          sizeof(uint32_t));
+        last_hash = term->hash;
+        is_first = false;
+        tally->length += weight;
     }
-    return 0;
+    return tally->pairs.failed ? PL_ENOMEM : 0;
 }
 
 static int tally_item(struct pl_inverted *index, const struct pl_text_fields *fields, struct pl_item item,
@@ -225,24 +214,37 @@ static struct pl_term *tallied_term(const struct pl_inverted *index, const struc
     return pl_vocabulary_term(&index->contents.vocabulary, pl_get_le32(tally->terms.data + at));
 }
 
+static void extend_groupings(struct pl_inverted *index, uint32_t class_count)
+{
+    index->generation +=
+        !pl_text_classes_extend_groupings(&index->contents.classes, &index->memory, class_count);
+}
+
 static int add_tallied(struct pl_inverted *index, const struct pl_inverted_item *item, uint64_t fields_hash,
                        const struct tally *tally)
 {
     struct pl_text_entry entry = { .fields_hash = fields_hash,
                                    .length = tally->length,
                                    .partition = item->partition };
+    struct pl_text_contents *contents = &index->contents;
+    size_t pair_count = tally->pairs.len / sizeof(uint32_t);
     uint32_t number;
-    int rc = add_class(&index->contents, &index->memory, item->tenant, item->filters, &entry.class);
+    int rc =
+        pl_text_classes_add(&contents->classes, &index->memory, item->tenant, item->filters, &entry.class);
 
+    extend_groupings(index, 1);
     if (rc == 0)
-        rc = add_number(&index->contents, &index->memory, item->key, &entry, &number);
+        rc = add_number(contents, &index->memory, item->key, entry, pl_neighbors_size(pair_count), &number);
+    if (rc == 0)
+        pl_neighbors_write((const void *)tally->pairs.data, pair_count,
+                           contents->neighbors + pl_text_neighbors_start(contents, number));
     for (size_t at = 0; rc == 0 && at < tally->terms.len; at += sizeof(uint32_t)) {
         struct pl_term *term = tallied_term(index, tally, at);
 
         rc = pl_postings_append(&term->postings, &index->memory, number, term->frequency);
     }
     if (rc == 0)
-        make_live(&index->contents, number);
+        make_live(contents, number);
     return rc;
 }
 
@@ -252,8 +254,8 @@ static bool is_unchanged(const struct pl_text_contents *contents, uint32_t numbe
     const struct pl_text_entry *entry = pl_text_entry_at(contents, number);
 
     return entry->fields_hash == fields_hash && entry->partition == item->partition &&
-           pl_bytes_equal(pl_text_class_filters(contents, entry->class), item->filters) &&
-           pl_bytes_equal(tenant_of(contents, entry->class), item->tenant);
+           pl_bytes_equal(pl_text_class_filters(&contents->classes, entry->class), item->filters) &&
+           pl_bytes_equal(pl_text_class_tenant(&contents->classes, entry->class), item->tenant);
 }
 
 int pl_inverted_put(struct pl_inverted *index, const struct pl_text_fields *fields,
@@ -276,21 +278,70 @@ int pl_inverted_put(struct pl_inverted *index, const struct pl_text_fields *fiel
     for (size_t at = 0; at < tally.terms.len; at += sizeof(uint32_t))
         tallied_term(index, &tally, at)->frequency = 0;
     pl_buf_deinit(&tally.terms);
+    pl_buf_deinit(&tally.pairs);
+    return rc;
+}
+
+bool pl_inverted_puts_quickly(const struct pl_inverted *index, size_t item_bytes)
+{
+    const struct pl_text_contents *contents = &index->contents;
+    uint32_t term_count = TERMS_PER_BYTE_MAX * (uint32_t)item_bytes;
+
+    return item_bytes <= QUICK_ITEM_BYTES_MAX && pl_name_set_adds_quickly(&contents->keys, 1) &&
+           pl_name_set_adds_quickly(&contents->classes.names, 1) &&
+           pl_name_set_adds_quickly(&contents->classes.tenants, 1) &&
+           pl_name_set_adds_quickly(&contents->vocabulary.spellings, term_count) &&
+           pl_name_set_adds_quickly(&contents->vocabulary.stems, term_count) &&
+           pl_name_set_adds_quickly(&contents->vocabulary.plain_forms, term_count);
+}
+
+/* ---- groupings -------------------------------------------------------------------------------------- */
+
+bool pl_inverted_needs_grouping(const struct pl_inverted *index, uint32_t filters)
+{
+    return index->compaction == NULL && pl_text_classes_need_grouping(&index->contents.classes, filters);
+}
+
+int pl_inverted_group(struct pl_inverted *index, const struct pl_index *definition, uint32_t filters)
+{
+    int rc = pl_text_classes_group(&index->contents.classes, &index->memory, definition, filters);
+
+    extend_groupings(index, GROUPING_STEP_CLASSES);
     return rc;
 }
 
 /* ---- compaction ------------------------------------------------------------------------------------- */
 
 /* Lengths count too, because one long text that keeps changing among many short ones leaves few dead numbers. */
-bool pl_inverted_needs_compaction(const struct pl_inverted *index)
+static bool has_one_dead_for(const struct pl_text_contents *contents, uint64_t live)
 {
-    const struct pl_text_contents *contents = &index->contents;
     uint64_t dead_count = contents->keys.count - contents->live_count;
 
-    if (index->compaction != NULL)
+    return dead_count > 0 && (live * dead_count >= contents->live_count ||
+                              live * contents->dead_length >= contents->live_length);
+}
+
+bool pl_inverted_has_garbage(const struct pl_inverted *index)
+{
+    return index->compaction != NULL || has_one_dead_for(&index->contents, 64);
+}
+
+/* All but the postings exists twice at its end. */
+static uint64_t compaction_bytes(const struct pl_inverted *index)
+{
+    const struct pl_text_contents *contents = &index->contents;
+
+    return compaction_size(index) + pl_name_set_bytes(&contents->keys) +
+           pl_name_set_bytes(&contents->classes.names) + pl_name_set_bytes(&contents->classes.tenants) +
+           contents->neighbors_capacity + pl_vocabulary_bytes(&contents->vocabulary);
+}
+
+bool pl_inverted_needs_compaction(const struct pl_inverted *index, uint64_t spare_bytes)
+{
+    if (index->compaction != NULL || has_one_dead_for(&index->contents, 2))
         return true;
-    return dead_count > 0 &&
-           (2 * dead_count >= contents->live_count || 2 * contents->dead_length >= contents->live_length);
+    return has_one_dead_for(&index->contents, 16) && spare_bytes >= compaction_bytes(index) &&
+           spare_bytes - compaction_bytes(index) < index->memory.bytes / 8;
 }
 
 static int begin_compaction(struct pl_inverted *index)
@@ -310,18 +361,22 @@ static int copy_item(struct pl_inverted *index, uint32_t number)
     const struct pl_text_contents *old = &index->contents;
     struct pl_text_contents *new = &index->compaction->contents;
     struct pl_text_entry entry = *pl_text_entry_at(old, number);
+    struct pl_bytes neighbors = pl_text_neighbors_at(old, number);
     uint32_t *new_number = &index->compaction->new_numbers[number];
     int rc;
 
     if (!pl_bit_test(old->live, number))
         return 0;
-    rc = add_class(new, &index->memory, tenant_of(old, entry.class), pl_text_class_filters(old, entry.class),
-                   &entry.class);
+    rc = pl_text_classes_add(&new->classes, &index->memory, pl_text_class_tenant(&old->classes, entry.class),
+                             pl_text_class_filters(&old->classes, entry.class), &entry.class);
     if (rc == 0)
-        rc = add_number(new, &index->memory, pl_name_set_at(&old->keys, number), &entry, new_number);
-    if (rc == 0)
-        make_live(new, *new_number);
-    return rc;
+        rc = add_number(new, &index->memory, pl_name_set_at(&old->keys, number), entry, neighbors.len,
+                        new_number);
+    if (rc != 0)
+        return rc;
+    memcpy(new->neighbors + pl_text_neighbors_start(new, *new_number), neighbors.data, neighbors.len);
+    make_live(new, *new_number);
+    return 0;
 }
 
 static int move_term(struct pl_inverted *index, uint32_t number, int64_t *steps)

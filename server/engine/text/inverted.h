@@ -3,7 +3,7 @@
 #define PL_ENGINE_TEXT_INVERTED_H
 
 #include "engine/text/memory.h"
-#include "model/text/fields.h"
+#include "model/table.h"
 
 /**
  * An inverted index in memory. It numbers its items, and keeps for each word the numbers of the items that have it. A changed
@@ -38,8 +38,23 @@ int pl_inverted_put(struct pl_inverted *index, const struct pl_text_fields *fiel
 /** The key need not be there. */
 void pl_inverted_remove(struct pl_inverted *index, struct pl_bytes key);
 
-/** True if a third of the numbers or of the words are dead, or a compaction is unfinished. */
-bool pl_inverted_needs_compaction(const struct pl_inverted *index);
+/** True if putting an item of that size takes no more than a few milliseconds. */
+bool pl_inverted_puts_quickly(const struct pl_inverted *index, size_t item_bytes);
+
+/** True if rankings that test only this set of filters (model/text/entry.h) get faster through pl_inverted_group(). */
+bool pl_inverted_needs_grouping(const struct pl_inverted *index, uint32_t filters);
+/** Do about a millisecond of that. The items' `filters` must be those of `definition`, which outlives the index. PL_ELIMIT, PL_ENOMEM. */
+[[nodiscard]] int pl_inverted_group(struct pl_inverted *index, const struct pl_index *definition,
+                                    uint32_t filters);
+
+/** True if enough is dead that a new index of the same items would be noticeably smaller. */
+bool pl_inverted_has_garbage(const struct pl_inverted *index);
+
+/**
+ * True if a third of the numbers or of the words are dead, or a compaction is unfinished. Less is enough if a later compaction would
+ * no longer fit into the `spare_bytes` of the budget.
+ */
+bool pl_inverted_needs_compaction(const struct pl_inverted *index, uint64_t spare_bytes);
 
 /**
  * Do about a millisecond of a compaction. Returns 1 if there is more to do, and 0 at its end. Until then the index can only be

@@ -5,7 +5,7 @@
 
 #include <xxhash.h>
 
-enum { SLOTS_MIN = 4, SLOTS_MAX = 1 << 30 };
+enum { SLOTS_MIN = 4, SLOTS_MAX = 1 << 30, QUICK_SLOTS_MAX = 1 << 15 };
 
 /* Users write the names. The slots' address is the seed, so that they cannot choose names that collide. */
 static uint64_t hash_of(const struct pl_name_set *names, struct pl_bytes name)
@@ -108,6 +108,17 @@ int pl_name_set_find_or_add(struct pl_name_set *names, struct pl_text_memory *me
         return pl_name_set_add(names, memory, name, value, number);
     *number = found;
     return 0;
+}
+
+uint64_t pl_name_set_bytes(const struct pl_name_set *names)
+{
+    return names->text_capacity + (uint64_t)names->values_capacity * names->value_size +
+           ((uint64_t)names->ends_capacity + names->slot_count) * sizeof(uint32_t);
+}
+
+bool pl_name_set_adds_quickly(const struct pl_name_set *names, uint32_t count)
+{
+    return names->slot_count <= QUICK_SLOTS_MAX || names->count + count <= names->slot_count / 4 * 3;
 }
 
 void pl_name_set_deinit(struct pl_name_set *names, struct pl_text_memory *memory)

@@ -33,6 +33,12 @@ int pl_name_set_add(struct pl_name_set *names, struct pl_text_memory *memory, st
 int pl_name_set_find_or_add(struct pl_name_set *names, struct pl_text_memory *memory, struct pl_bytes name,
                             const void *value, uint32_t *number);
 
+/** About the memory that it takes. */
+uint64_t pl_name_set_bytes(const struct pl_name_set *names);
+
+/** False if so many more names could make a large set grow, which takes milliseconds. */
+bool pl_name_set_adds_quickly(const struct pl_name_set *names, uint32_t count);
+
 static inline struct pl_bytes pl_name_set_at(const struct pl_name_set *names, uint32_t number)
 {
     uint32_t start = number == 0 ? 0 : names->ends[number - 1];

@@ -3,17 +3,18 @@
 
 #include "base/prefetch.h"
 #include "engine/text/inverted_internal.h"
+#include "engine/text/neighbors.h"
 
 #include <stdlib.h>
 
 /*
- * A run first chooses the classes that count. It then walks the postings of one word after another. A walk counts the word's n,
+ * A run first chooses the classes that count, and finds the terms of each word. It then walks the postings of one word after another. A walk counts the word's n,
  * and adds up its frequencies in the candidates, which are scored when the word is done.
  *
  * The required words come first, the rarest at the front. After the first of them no item can become a candidate, so the walk of a
  * common word only counts, and skips from one candidate to the next.
  */
-enum phase { CHOOSING_CLASSES, WALKING, DONE };
+enum phase { CHOOSING_CLASSES, PLANNING, WALKING, DONE };
 
 /* The work of other things than a posting. */
 enum { STEPS_OF_CLASS = 50, STEPS_OF_TERM = 20 };
@@ -23,18 +24,21 @@ enum { STEPS_OF_CLASS = 50, STEPS_OF_TERM = 20 };
 /* The numbers in one allocation of positions. A block of several MB would come from the kernel, with a page fault for most candidates. */
 enum { SEGMENT_NUMBERS = 1 << 18 };
 
-/* A shorter prefix can match a large part of all terms. */
-enum { NARROW_PREFIX_BYTES = 3 };
+/* A word can match most of all terms. If it matches more than these, the run pauses before it finds the rest. */
+enum { NARROW_TERMS_MAX = 10000 };
 
 struct candidate {
-    union {
-        int64_t units; /* while walking */
-        double score;
-    };
+    int64_t units;
     uint32_t number;
-    uint32_t word_count; /* that it has */
-    uint32_t halves;     /* of the current word */
-    uint32_t next_found; /* another candidate with the current word, or NO_CANDIDATE */
+    uint16_t word_count; /* that it has */
+    uint16_t run_bits;   /* of those */
+    union {
+        struct {
+            struct pl_frequency frequency; /* of the current word */
+            uint32_t next_found;           /* another candidate with the current word, or NO_CANDIDATE */
+        };
+        double score; /* after the walk: the most that it can get */
+    };
 };
 
 /* A word of the query, and its part of the ranking's `terms`, which ends with its longest list. */
@@ -54,13 +58,16 @@ struct pl_ranking {
     /* Which items count. Numbers that were given out after the beginning do not. */
     uint32_t number_count, bitmap_words;
     uint64_t *live;
-    uint8_t *accepted; /* for each class. NULL: all */
+    const struct pl_text_grouping *grouping; /* may be NULL */
+    const struct pl_text_classes *classes;   /* its groups, or else the classes of the index */
+    uint8_t *accepted;                       /* for each of those. NULL: all */
     uint32_t next_class, classes_left_out;
 
     struct pl_text_statistics counted;
     struct pl_buf terms; /* struct pl_term_match */
     struct word_walk *walks;
-    uint32_t words_done, next_term;
+    uint32_t words_planned, words_done, next_term;
+    bool has_wide_word;     /* see NARROW_TERMS_MAX */
     uint64_t posting_count; /* of all terms */
     uint64_t *uncounted;    /* the live items in which the current word has not been found */
 
@@ -135,10 +142,13 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
                    struct pl_ranking **out)
 {
     const struct pl_text_contents *contents = &index->contents;
-    uint32_t tenant = pl_name_set_find(&contents->tenants, request->tenant), count = contents->keys.count;
+    const struct pl_text_grouping *grouping =
+        pl_text_classes_grouping(&contents->classes, request->tested_filters);
+    const struct pl_text_classes *classes = grouping != NULL ? &grouping->groups : &contents->classes;
+    uint32_t count = contents->keys.count;
     size_t words = request->query->word_count, bitmap_size = (count + 63) / 64 * sizeof(uint64_t);
     size_t size = sizeof(struct pl_ranking) + words * (sizeof(uint64_t) + sizeof(struct word_walk)) +
-                  3 * bitmap_size + segment_count(count) * sizeof(uint32_t *) + contents->classes.count;
+                  3 * bitmap_size + segment_count(count) * sizeof(uint32_t *) + classes->names.count;
     struct pl_ranking *ranking;
     char *next;
 
@@ -154,8 +164,10 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
         .fixed_bytes = size + count * sizeof(uint32_t),
         .number_count = count,
         .bitmap_words = (count + 63) / 64,
-        .next_class = tenant == PL_NO_NAME ? PL_NO_NAME : *pl_text_latest_class(contents, tenant),
-        .classes_left_out = contents->classes.count,
+        .grouping = grouping,
+        .classes = classes,
+        .next_class = pl_text_classes_latest(classes, request->tenant),
+        .classes_left_out = classes->names.count,
         .is_closed = request->only_counts,
         .first_found = NO_CANDIDATE,
     };
@@ -166,7 +178,7 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
     ranking->uncounted = carve(&next, bitmap_size);
     ranking->is_candidate = memset(carve(&next, bitmap_size), 0, bitmap_size);
     ranking->positions = carve(&next, segment_count(count) * sizeof(uint32_t *));
-    ranking->accepted = memset(next, 0, contents->classes.count);
+    ranking->accepted = memset(next, 0, classes->names.count);
     if (count > 0)
         memcpy(ranking->live, contents->live, bitmap_size);
     if (allocate_positions(ranking) != 0) {
@@ -195,11 +207,9 @@ size_t pl_ranking_bytes(const struct pl_ranking *ranking)
 
 uint64_t pl_ranking_undivided_steps(const struct pl_ranking *ranking)
 {
-    const struct pl_query_word *prefix = ranking->request.query->prefix;
-    bool is_wide =
-        ranking->request.covers != NULL || (prefix != NULL && prefix->plain.len < NARROW_PREFIX_BYTES);
-
-    return ranking->phase == CHOOSING_CLASSES && is_wide ? ranking->number_count : ranking->posting_count;
+    if (ranking->phase == CHOOSING_CLASSES && ranking->request.covers != NULL)
+        return ranking->number_count;
+    return ranking->phase == PLANNING && ranking->has_wide_word ? UINT64_MAX : ranking->posting_count;
 }
 
 const struct pl_text_statistics *pl_ranking_statistics(const struct pl_ranking *ranking)
@@ -209,15 +219,22 @@ const struct pl_text_statistics *pl_ranking_statistics(const struct pl_ranking *
 
 /* ---- the items that count --------------------------------------------------------------------------- */
 
+static inline bool is_accepted(const struct pl_ranking *ranking, uint32_t number)
+{
+    uint32_t class = pl_text_entry_at(contents_of(ranking), number)->class;
+
+    return ranking->accepted[ranking->grouping == NULL ? class : ranking->grouping->group_of[class]];
+}
+
 static void choose_class(struct pl_ranking *ranking)
 {
     const struct pl_ranking_request *request = &ranking->request;
     uint32_t number = ranking->next_class;
-    const struct pl_text_class *class = pl_text_class_at(contents_of(ranking), number);
+    const struct pl_text_class *class = pl_text_class_at(ranking->classes, number);
 
     ranking->next_class = class->next_of_tenant;
     if (request->accepts != NULL &&
-        !request->accepts(request->context, pl_text_class_filters(contents_of(ranking), number)))
+        !request->accepts(request->context, pl_text_class_filters(ranking->classes, number)))
         return;
     ranking->accepted[number] = true;
     ranking->classes_left_out--;
@@ -238,7 +255,7 @@ static void choose_partitions(struct pl_ranking *ranking)
         if (entry->partition != partition)
             is_covered = ranking->request.covers(ranking->request.context, entry->partition);
         partition = entry->partition;
-        if (!is_covered || !ranking->accepted[entry->class])
+        if (!is_covered || !is_accepted(ranking, number))
             pl_bit_clear(ranking->live, number);
         if (pl_bit_test(ranking->live, number)) {
             ranking->counted.item_count++;
@@ -250,16 +267,43 @@ static void choose_partitions(struct pl_ranking *ranking)
 
 /* ---- the order of the words ------------------------------------------------------------------------- */
 
-static void plan_word(struct pl_ranking *ranking, uint32_t word)
+static void begin_planning(struct pl_ranking *ranking)
 {
-    const struct pl_query_word *query_word = &ranking->request.query->words[word];
-    struct word_walk *walk = &ranking->walks[word];
+    if (ranking->request.covers != NULL)
+        choose_partitions(ranking);
+    if (ranking->classes_left_out == 0)
+        ranking->accepted = NULL;
+    ranking->phase = PLANNING;
+}
+
+static bool find_terms(struct pl_ranking *ranking, const struct pl_query_word *word)
+{
+    size_t len = ranking->terms.len;
+
+    for (const struct pl_query_pattern *pattern = word->patterns; pattern != NULL; pattern = pattern->next) {
+        if (!pl_vocabulary_match(&contents_of(ranking)->vocabulary, pattern,
+                                 ranking->has_wide_word ? SIZE_MAX : NARROW_TERMS_MAX, &ranking->terms)) {
+            ranking->terms.len = len;
+            ranking->has_wide_word = true;
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns the work that it has done. */
+static uint64_t plan_word(struct pl_ranking *ranking)
+{
+    const struct pl_query_word *query_word = &ranking->request.query->words[ranking->words_planned];
+    struct word_walk *walk = &ranking->walks[ranking->words_planned];
     struct pl_term_match *terms;
 
-    *walk = (struct word_walk){ .word = word,
+    *walk = (struct word_walk){ .word = ranking->words_planned,
                                 .first_term = (uint32_t)(ranking->terms.len / sizeof *terms),
                                 .order = query_word->is_required ? 0 : UINT64_MAX / 2 };
-    pl_vocabulary_match(&contents_of(ranking)->vocabulary, query_word, &ranking->terms);
+    if (!find_terms(ranking, query_word))
+        return (uint64_t)NARROW_TERMS_MAX * STEPS_OF_TERM;
+    ranking->words_planned++;
     terms = terms_of(ranking);
     walk->end_term = (uint32_t)(ranking->terms.len / sizeof *terms);
     for (uint32_t i = walk->first_term; i < walk->end_term; i++) {
@@ -273,6 +317,7 @@ static void plan_word(struct pl_ranking *ranking, uint32_t word)
             terms[i - 1] = term;
         }
     }
+    return (walk->end_term - walk->first_term + UINT64_C(1)) * STEPS_OF_TERM;
 }
 
 static int compare_walks(const void *a, const void *b)
@@ -292,40 +337,36 @@ static void begin_word(struct pl_ranking *ranking)
 
 static void begin_walking(struct pl_ranking *ranking)
 {
-    uint32_t word_count = ranking->request.query->word_count;
-
-    if (ranking->request.covers != NULL)
-        choose_partitions(ranking);
-    if (ranking->classes_left_out == 0)
-        ranking->accepted = NULL;
-    for (uint32_t word = 0; word < word_count; word++)
-        plan_word(ranking, word);
-    qsort(ranking->walks, word_count, sizeof *ranking->walks, compare_walks);
+    qsort(ranking->walks, ranking->words_planned, sizeof *ranking->walks, compare_walks);
     ranking->phase = WALKING;
     begin_word(ranking);
 }
 
 /* ---- walking ---------------------------------------------------------------------------------------- */
 
-static inline void add_halves(struct pl_ranking *ranking, uint32_t number, uint32_t halves)
+static inline void add_occurrences(struct pl_ranking *ranking, uint32_t number,
+                                   struct pl_occurrence occurrence, uint32_t count)
 {
     uint32_t position = *position_of(ranking, number);
     struct candidate *candidate = &candidates_of(ranking)[position];
 
-    if (candidate->halves == 0) {
+    if (candidate->frequency.halves == 0) {
         candidate->next_found = ranking->first_found;
         ranking->first_found = position;
     }
-    candidate->halves += halves;
+    pl_frequency_add(&candidate->frequency, occurrence, count);
 }
 
-static inline void add_candidate(struct pl_ranking *ranking, uint32_t number, uint32_t halves)
+static inline void add_candidate(struct pl_ranking *ranking, uint32_t number, struct pl_occurrence occurrence,
+                                 uint32_t count)
 {
     struct candidate *candidate = (void *)pl_buf_reserve(&ranking->candidates, sizeof *candidate);
 
     if (candidate == NULL)
         return;
-    *candidate = (struct candidate){ .number = number, .halves = halves, .next_found = ranking->first_found };
+    *candidate = (struct candidate){ .number = number,
+                                     .frequency = { occurrence.halves * count, occurrence.likeness },
+                                     .next_found = ranking->first_found };
     ranking->first_found = *position_of(ranking, number) = candidate_count(ranking);
     ranking->candidates.len += sizeof *candidate;
     pl_bit_set(ranking->is_candidate, number);
@@ -333,17 +374,17 @@ static inline void add_candidate(struct pl_ranking *ranking, uint32_t number, ui
 }
 
 /* Returns true if the item counts, and this is the first time that the current word is found in it. */
-static inline bool visit(struct pl_ranking *ranking, uint32_t number, uint32_t halves)
+static inline bool visit(struct pl_ranking *ranking, uint32_t number, struct pl_occurrence occurrence,
+                         uint32_t count)
 {
     bool is_first = pl_bit_test(ranking->uncounted, number) &&
-                    (ranking->accepted == NULL ||
-                     ranking->accepted[pl_text_entry_at(contents_of(ranking), number)->class]);
+                    (ranking->accepted == NULL || is_accepted(ranking, number));
 
     pl_bit_clear(ranking->uncounted, number);
     if (pl_bit_test(ranking->is_candidate, number))
-        add_halves(ranking, number, halves);
+        add_occurrences(ranking, number, occurrence, count);
     else if (is_first && !ranking->is_closed)
-        add_candidate(ranking, number, halves);
+        add_candidate(ranking, number, occurrence, count);
     return is_first;
 }
 
@@ -353,7 +394,7 @@ static uint32_t walk_all(struct pl_ranking *ranking, struct pl_term_match term)
     uint32_t count = 0;
 
     while (pl_postings_take(&walk) && walk.number < ranking->number_count)
-        count += visit(ranking, walk.number, walk.frequency * term.halves);
+        count += visit(ranking, walk.number, term.occurrence, walk.frequency);
     return count;
 }
 
@@ -381,7 +422,7 @@ static uint32_t walk_skipping(struct pl_ranking *ranking, struct pl_term_match t
     while (pl_postings_take(&walk) && walk.number < ranking->number_count) {
         uint32_t stop = next_stop(ranking, walk.number + 1);
 
-        count += visit(ranking, walk.number, walk.frequency * term.halves);
+        count += visit(ranking, walk.number, term.occurrence, walk.frequency);
         if (stop - walk.number >= SKIP_MIN)
             count += pl_postings_skip(&walk, stop);
     }
@@ -423,10 +464,11 @@ static uint64_t end_word(struct pl_ranking *ranking, const struct word_walk *wal
     for (; ranking->first_found != NO_CANDIDATE; steps++) {
         struct candidate *candidate = &candidates_of(ranking)[ranking->first_found];
 
-        candidate->units += pl_word_units(scorer, candidate->halves,
+        candidate->units += pl_word_units(scorer, candidate->frequency,
                                           pl_text_entry_at(contents_of(ranking), candidate->number)->length);
         candidate->word_count++;
-        candidate->halves = 0;
+        candidate->run_bits |= word->run_bit;
+        candidate->frequency = (struct pl_frequency){ 0 };
         ranking->first_found = candidate->next_found;
     }
     ranking->bonus += (int64_t)scorer.units_max;
@@ -467,28 +509,53 @@ static void sift_down(struct pl_ranking *ranking, size_t at)
     heap[at] = sinking;
 }
 
-static bool is_after_cursor(const struct pl_ranking *ranking, const struct candidate *candidate)
+static bool may_follow_cursor(const struct pl_ranking *ranking, const struct candidate *candidate)
 {
     const struct pl_ranking_request *request = &ranking->request;
+    double least = pl_score_of_units(candidate->units);
 
     if (request->after_key.len == 0)
         return true;
-    if (candidate->score != request->after_score)
-        return candidate->score < request->after_score;
+    if (least != request->after_score)
+        return least < request->after_score;
     return pl_bytes_compare(key_of(ranking, candidate), request->after_key) > 0;
+}
+
+static bool may_have(const struct pl_ranking *ranking, const struct candidate *candidate,
+                     const struct pl_phrase *phrase)
+{
+    return pl_neighbors_may_have(pl_text_neighbors_at(contents_of(ranking), candidate->number), phrase);
+}
+
+static bool may_have_phrases(const struct pl_ranking *ranking, const struct candidate *candidate)
+{
+    const struct pl_text_query *query = ranking->request.query;
+
+    for (uint32_t i = 0; i < query->required_count; i++)
+        if (!may_have(ranking, candidate, &query->phrases.list[i]))
+            return false;
+    return true;
 }
 
 static void end_walking(struct pl_ranking *ranking)
 {
+    const struct pl_text_query *query = ranking->request.query;
     struct candidate *candidates = candidates_of(ranking);
     uint32_t count = candidate_count(ranking), kept = 0;
+    int64_t run_units[PL_QUERY_RUNS_MAX];
 
+    for (uint32_t i = 0; i < query->run_count; i++)
+        run_units[i] = pl_run_units(query, pl_ranking_statistics(ranking), &query->runs[i]);
     for (uint32_t i = 0; i < count; i++) {
         struct candidate candidate = candidates[i];
-        bool has_all = candidate.word_count == ranking->request.query->word_count;
+        int64_t most = candidate.units += candidate.word_count == query->word_count ? ranking->bonus : 0;
 
-        candidate.score = pl_score_of_units(candidate.units + (has_all ? ranking->bonus : 0));
-        if (is_after_cursor(ranking, &candidate))
+        for (uint32_t run = 0; run < query->run_count; run++)
+            if ((query->runs[run].word_bits & ~candidate.run_bits) == 0 &&
+                may_have(ranking, &candidate, query->runs[run].phrase))
+                most += run_units[run];
+        candidate.score = pl_score_of_units(most);
+        if (may_follow_cursor(ranking, &candidate) && may_have_phrases(ranking, &candidate))
             candidates[kept++] = candidate;
     }
     ranking->candidates.len = kept * sizeof *candidates;
@@ -506,9 +573,13 @@ static uint64_t advance(struct pl_ranking *ranking)
         choose_class(ranking);
         return STEPS_OF_CLASS;
     }
-    if (ranking->phase == CHOOSING_CLASSES) {
+    if (ranking->phase == CHOOSING_CLASSES)
+        begin_planning(ranking);
+    if (ranking->phase == PLANNING && ranking->words_planned < ranking->request.query->word_count)
+        return plan_word(ranking);
+    if (ranking->phase == PLANNING) {
         begin_walking(ranking);
-        return ranking->terms.len / sizeof(struct pl_term_match) * STEPS_OF_TERM + ranking->posting_count;
+        return ranking->posting_count;
     }
     if (ranking->words_done == ranking->request.query->word_count) {
         end_walking(ranking);
@@ -540,7 +611,8 @@ int pl_ranking_next(struct pl_ranking *ranking, struct pl_ranked *out)
     if (ranking->candidates.len == 0)
         return 0;
     entry = pl_text_entry_at(contents_of(ranking), heap->number);
-    *out = (struct pl_ranked){ heap->score, key_of(ranking, heap), entry->partition, entry->fields_hash };
+    *out = (struct pl_ranked){ heap->score, heap->units, key_of(ranking, heap), entry->partition,
+                               entry->fields_hash };
     ranking->candidates.len -= sizeof *heap;
     heap[0] = heap[candidate_count(ranking)];
     sift_down(ranking, 0);

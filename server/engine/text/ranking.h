@@ -11,7 +11,7 @@
  *     pl_ranking_new() ─▸ pl_ranking_run() until it returns 0 ─▸ pl_ranking_statistics(), and pl_ranking_next() for each candidate
  *
  * It ranks the items that the index had at pl_ranking_new(). Between two calls items may be put and removed, and another thread
- * may take over. Once a compaction has begun, the calls return PL_ECONFLICT, and the caller starts again after it.
+ * may take over. If the index is reorganized, as by a compaction, the calls return PL_ECONFLICT, and the caller starts again after it.
  */
 struct pl_ranking;
 
@@ -22,23 +22,25 @@ struct pl_ranking_request {
     /* The items that count, for the statistics and as candidates. */
     struct pl_bytes tenant;
     bool (*accepts)(void *context, struct pl_bytes filters); /* NULL: all */
+    uint32_t tested_filters; /* a set, as in model/text/entry.h. `accepts` may not get the others */
     bool (*covers)(void *context, uint16_t partition); /* NULL: all, which saves a pass over the items */
     void *context;
 
     bool only_counts;                            /* there will be statistics, but no candidates */
     const struct pl_text_statistics *statistics; /* to score with. NULL: those of this index */
 
-    /* Unless the key is empty, only the candidates after this one are returned. */
+    /* Unless the key is empty, only the candidates that can come after this one are returned. */
     double after_score;
     struct pl_bytes after_key;
 };
 
 /**
- * An item with the words that the query needs. The caller reads it, and checks pl_text_has_phrases(). If pl_text_fields_hash()
- * differs, the item has changed since, and pl_text_score_item() decides instead.
+ * An item with the words that the query needs. The caller reads it, and completes its `units` with pl_text_check_phrases(). If
+ * pl_text_fields_hash() differs, the item has changed since, and pl_text_score_item() decides instead.
  */
 struct pl_ranked {
-    double score;
+    double score;        /* the most that it can get */
+    int64_t units;       /* of its score without any run */
     struct pl_bytes key; /* valid until the index changes */
     uint16_t partition;
     uint64_t fields_hash;

@@ -6,6 +6,7 @@
 #include "engine/execute/search_hit.h"
 #include "engine/execute/search_partitions.h"
 #include "engine/text/ranking.h"
+#include "model/text/entry.h"
 #include "model/text/request.h"
 
 #include <stdlib.h>
@@ -13,11 +14,13 @@
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 enum {
-    RANKING_STEPS = 20000,    /* between two looks at the clock */
-    BRIEF_STEPS_MAX = 200000, /* more can take milliseconds */
+    RANKING_STEPS = 20000,             /* between two looks at the clock */
+    BRIEF_STEPS_MAX = 200000,          /* more can take milliseconds */
+    BRIEF_PHRASE_BYTES_MAX = 16 << 10, /* so can a larger item, if it is read for phrases */
+    BRIEF_STEM_BYTES_MAX = 2 << 10,    /* or if its words are stemmed */
 };
 
-enum stage { HOLDING, CATCHING_UP, RANKING, CHOOSING, READING };
+enum stage { HOLDING, CATCHING_UP, GROUPING, RANKING, CHOOSING, READING };
 
 struct pl_text_search {
     struct pl_text_copies *copies;
@@ -27,7 +30,7 @@ struct pl_text_search {
     struct pl_cold_alert *alert; /* of the thread, in a brief slice */
     uint64_t began_ns;
     uint64_t epochs; /* see pl_search_add_up_epochs(); 0 before the first slice */
-    bool only_counts;
+    bool only_counts, has_grouped;
 
     enum stage stage;
     struct pl_text_hold hold;
@@ -47,6 +50,7 @@ static void start_again(struct pl_text_search *search)
     pl_text_copies_release(search->copies, &search->hold);
     pl_best_hits_clear(&search->best);
     search->stage = HOLDING;
+    search->has_grouped = false;
 }
 
 static int hold_copy(struct pl_text_search *search)
@@ -103,14 +107,34 @@ static bool is_for_some_partitions(const struct pl_text_search *search)
     return false;
 }
 
+static uint32_t tested_filters(const struct pl_operation *op)
+{
+    struct pl_path_list paths =
+        op->plan.filter == NULL ? (struct pl_path_list){ 0 } : pl_condition_paths(op->plan.filter);
+    uint32_t filters = 0;
+
+    for (uint32_t i = 0; i < paths.count; i++)
+        filters |= pl_text_entry_filter_named(op->plan.index, paths.paths[i]->steps[0].name);
+    return filters;
+}
+
+static bool needs_grouping(const struct pl_text_search *search, const struct pl_inverted *inverted)
+{
+    uint32_t filters = tested_filters(search->op);
+
+    return !search->has_grouped && __builtin_popcount(filters) < search->op->plan.index->text->filter_count &&
+           pl_inverted_needs_grouping(inverted, filters);
+}
+
 static int begin_ranking(struct pl_text_search *search)
 {
     struct pl_operation *op = search->op;
     const struct pl_text_plan *plan = op->plan.text;
-    bool has_filters = op->plan.filter != NULL && op->plan.index->text->filter_count > 0;
+    uint32_t filters = tested_filters(op);
     struct pl_ranking_request request = { .query = &plan->query,
                                           .tenant = op->plan.tenant,
-                                          .accepts = has_filters ? accepts : NULL,
+                                          .accepts = filters != 0 ? accepts : NULL,
+                                          .tested_filters = filters,
                                           .covers = is_for_some_partitions(search) ? covers : NULL,
                                           .context = op,
                                           .statistics = plan->statistics,
@@ -122,11 +146,25 @@ static int begin_ranking(struct pl_text_search *search)
     if (rc != 0)
         return rc;
     search->only_counts = request.only_counts = request.covers != NULL && request.statistics == NULL;
-    rc = pl_ranking_new(copy->inverted, &request, &search->ranking);
+    search->stage = needs_grouping(search, copy->inverted) ? GROUPING : RANKING;
+    if (search->stage == RANKING)
+        rc = pl_ranking_new(copy->inverted, &request, &search->ranking);
     pthread_rwlock_unlock(&copy->lock);
-    if (rc == 0)
-        search->stage = RANKING;
     return rc != 0 ? rc : PL_TEXT_MORE;
+}
+
+/* If memory is short, the search goes on without a grouping. */
+static int group(struct pl_text_search *search)
+{
+    struct pl_text_copy *copy = search->hold.copy;
+
+    if (search->slice.is_brief)
+        return PL_TEXT_BLOCKED;
+    pthread_rwlock_wrlock(&copy->lock);
+    search->has_grouped = copy->inverted == NULL || !needs_grouping(search, copy->inverted) ||
+                          pl_inverted_group(copy->inverted, copy->index, tested_filters(search->op)) != 0;
+    pthread_rwlock_unlock(&copy->lock);
+    return search->has_grouped ? begin_ranking(search) : PL_TEXT_MORE;
 }
 
 static int catch_up(struct pl_text_search *search)
@@ -199,28 +237,47 @@ static bool is_candidate_cold(struct pl_text_search *search)
     return is_cold;
 }
 
-static int read_candidate(struct pl_text_search *search)
+static bool is_long_to_read(const struct pl_text_search *search, struct pl_item item, bool has_changed)
+{
+    const struct pl_operation *op = search->op;
+
+    if (has_changed || op->asked.text->snippet_count > 0)
+        return item.bytes.len > BRIEF_STEM_BYTES_MAX;
+    return op->plan.text->query.phrases.count > 0 && item.bytes.len > BRIEF_PHRASE_BYTES_MAX;
+}
+
+static int offer_candidate(struct pl_text_search *search, struct pl_hit hit)
 {
     struct pl_operation *op = search->op;
-    const struct pl_text_query *query = &op->plan.text->query;
+    const struct pl_text_statistics *statistics = pl_ranking_statistics(search->ranking);
+    bool has_changed =
+        pl_text_fields_hash(op->plan.text->query.fields, hit.item) != search->candidate.fields_hash;
+    int rc;
+
+    if (search->slice.is_brief && is_long_to_read(search, hit.item, has_changed))
+        return PL_TEXT_BLOCKED;
+    search->read_bytes += hit.item.size_bytes;
+    rc = has_changed ? pl_search_hit_score_text(op, statistics, &hit)
+                     : pl_search_hit_complete_text(op, statistics, search->candidate.units, &hit);
+    if (rc > 0)
+        rc = pl_best_hits_offer(&search->best, op, hit);
+    return rc != 0 ? rc : PL_TEXT_MORE;
+}
+
+static int read_candidate(struct pl_text_search *search)
+{
     struct pl_hit hit = hit_of_candidate(search);
     int rc;
 
     if (is_candidate_cold(search))
         return PL_TEXT_BLOCKED;
-    search->stage = CHOOSING;
-    rc = pl_search_hit_read(op, search->slice.snapshot, search->source->partition_count, &hit);
-    if (rc != 0)
-        return rc == PL_ENOTFOUND ? PL_TEXT_MORE : rc;
-    search->read_bytes += hit.item.size_bytes;
-    if (pl_text_fields_hash(query->fields, hit.item) == search->candidate.fields_hash)
-        rc = pl_text_has_phrases(query, hit.item) ? pl_search_hit_meets_condition(op, hit.item) : 0;
-    else
-        rc = pl_search_hit_score_text(op, pl_ranking_statistics(search->ranking), &hit);
-    if (rc > 0)
-        rc = pl_best_hits_offer(&search->best, op, hit);
+    rc = pl_search_hit_read(search->op, search->slice.snapshot, search->source->partition_count, &hit);
+    if (rc == 0)
+        rc = offer_candidate(search, hit);
     pl_snapshot_release_values(search->slice.snapshot);
-    return rc != 0 ? rc : PL_TEXT_MORE;
+    if (rc != PL_TEXT_BLOCKED)
+        search->stage = CHOOSING;
+    return rc == PL_ENOTFOUND ? PL_TEXT_MORE : rc;
 }
 
 /* ---- the whole search ------------------------------------------------------------------------------- */
@@ -232,6 +289,8 @@ static int step(struct pl_text_search *search)
         return search->op->plan.text->query.word_count == 0 ? PL_TEXT_DONE : hold_copy(search);
     case CATCHING_UP:
         return catch_up(search);
+    case GROUPING:
+        return group(search);
     case RANKING:
         return rank(search);
     case CHOOSING:

@@ -32,7 +32,8 @@ size_t pl_text_search_bytes(const struct pl_text_search *search);
  * (model/vector/hits.h) and its `text_page`. PL_ENOTLEADER: a partition has moved meanwhile, so it must be sent again. PL_EINVALID,
  * PL_ELIMIT and PL_EOVERLOAD with the reply's message; PL_ENOMEM, PL_EIO, PL_ECORRUPT.
  *
- * A thread that has other work passes its `alert`. That makes the slice brief, so it also stops before an item that is not cached.
+ * A thread that has other work passes its `alert`. That makes the slice brief, so it also stops before an item that is not cached,
+ * or takes long to read.
  */
 int pl_text_search_run(struct pl_text_search *search, uint64_t time_ns, struct pl_cold_alert *alert);
 

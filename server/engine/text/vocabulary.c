@@ -41,13 +41,26 @@ void pl_vocabulary_deinit(struct pl_vocabulary *vocabulary, struct pl_text_memor
     pl_name_set_deinit(&vocabulary->plain_forms, memory);
 }
 
+uint64_t pl_vocabulary_bytes(const struct pl_vocabulary *vocabulary)
+{
+    return pl_name_set_bytes(&vocabulary->spellings) + pl_name_set_bytes(&vocabulary->stems) +
+           pl_name_set_bytes(&vocabulary->plain_forms) +
+           (uint64_t)vocabulary->run_count * RUN_TERMS_MAX * sizeof(struct sorted_term);
+}
+
 /* ---- the order of plain forms ----------------------------------------------------------------------- */
+
+static struct pl_bytes without_suffix(struct pl_bytes spelling)
+{
+    pl_word_cut_suffix(&spelling);
+    return spelling;
+}
 
 static struct pl_bytes plain_of(const struct pl_vocabulary *vocabulary, uint32_t term)
 {
     uint32_t plain = pl_vocabulary_term(vocabulary, term)->plain;
 
-    return plain == PL_NO_NAME ? pl_name_set_at(&vocabulary->spellings, term)
+    return plain == PL_NO_NAME ? without_suffix(pl_name_set_at(&vocabulary->spellings, term))
                                : pl_name_set_at(&vocabulary->plain_forms, plain);
 }
 
@@ -168,8 +181,9 @@ static int add_term(struct pl_vocabulary *vocabulary, struct pl_text_memory *mem
     int rc;
 
     pl_word_plain(spelling, &plain);
+    term.hash = pl_phrase_hash_word(pl_word_form_view(&plain));
     rc = reserve_position(vocabulary, memory, pl_word_form_view(&plain), &position);
-    if (rc == 0 && !pl_bytes_equal(pl_word_form_view(&plain), spelling))
+    if (rc == 0 && !pl_bytes_equal(pl_word_form_view(&plain), without_suffix(spelling)))
         rc = pl_name_set_find_or_add(&vocabulary->plain_forms, memory, pl_word_form_view(&plain), NULL,
                                      &term.plain);
     if (rc == 0 && language != PL_LANGUAGE_NONE)
@@ -202,14 +216,14 @@ int pl_vocabulary_add(struct pl_vocabulary *vocabulary, struct pl_text_memory *m
 
 /* ---- matching --------------------------------------------------------------------------------------- */
 
-/* Append the terms with the word's stem. They are linked by falling number, and so appended. */
-static void match_stem(const struct pl_vocabulary *vocabulary, struct pl_bytes text, struct pl_buf *out)
+static void add_match(const struct pl_vocabulary *vocabulary, const struct pl_query_pattern *pattern,
+                      uint32_t term, bool has_stem, struct pl_buf *out)
 {
-    uint32_t stem = pl_name_set_find(&vocabulary->stems, text);
-    struct pl_term_match match = { stem == PL_NO_NAME ? PL_NO_NAME : *latest_of_stem(vocabulary, stem),
-                                   PL_HALVES_OF_WORD };
+    struct pl_term_match match = { term, pl_query_pattern_match(pattern,
+                                                                pl_name_set_at(&vocabulary->spellings, term),
+                                                                plain_of(vocabulary, term), has_stem) };
 
-    for (; match.term != PL_NO_NAME; match.term = pl_vocabulary_term(vocabulary, match.term)->next_of_stem)
+    if (match.occurrence.halves != 0)
         pl_buf_append(out, &match, sizeof match);
 }
 
@@ -231,28 +245,35 @@ static bool is_among(const struct pl_buf *matches, size_t low, size_t high, uint
     return false;
 }
 
-void pl_vocabulary_match(const struct pl_vocabulary *vocabulary, const struct pl_query_word *word,
-                         struct pl_buf *out)
+bool pl_vocabulary_match(const struct pl_vocabulary *vocabulary, const struct pl_query_pattern *pattern,
+                         size_t count_max, struct pl_buf *out)
 {
-    size_t stem_start = out->len / sizeof(struct pl_term_match), stem_end;
+    size_t stem_start = out->len / sizeof(struct pl_term_match), stem_end, count = 0;
+    uint32_t stem = pattern->stem.len == 0 ? PL_NO_NAME : pl_name_set_find(&vocabulary->stems, pattern->stem);
+    uint32_t term = stem == PL_NO_NAME ? PL_NO_NAME : *latest_of_stem(vocabulary, stem);
 
     if (vocabulary->run_count == 0)
-        return;
-    if (word->stem.len > 0)
-        match_stem(vocabulary, word->stem, out);
+        return true;
+    /* The terms of a stem are linked by falling number. */
+    for (; term != PL_NO_NAME; term = pl_vocabulary_term(vocabulary, term)->next_of_stem) {
+        if (++count > count_max)
+            return false;
+        add_match(vocabulary, pattern, term, true, out);
+    }
     stem_end = out->len / sizeof(struct pl_term_match);
-    for (struct position p = seek(vocabulary, word->plain); p.run < vocabulary->run_count;
+    for (struct position p = seek(vocabulary, pattern->plain); p.run < vocabulary->run_count;
          p.run++, p.at = 0) {
         for (const struct pl_sorted_terms *run = &vocabulary->runs[p.run]; p.at < run->count; p.at++) {
-            struct pl_bytes plain = plain_of(vocabulary, run->terms[p.at].term);
-            bool is_whole = plain.len == word->plain.len;
-            struct pl_term_match match = { run->terms[p.at].term,
-                                           is_whole ? PL_HALVES_OF_WORD : PL_HALVES_OF_PREFIX };
+            struct pl_bytes plain = plain_of(vocabulary, term = run->terms[p.at].term);
 
-            if (!(is_whole || word->is_prefix) || !pl_bytes_has_prefix(plain, word->plain))
-                return;
-            if (!is_among(out, stem_start, stem_end, match.term))
-                pl_buf_append(out, &match, sizeof match);
+            if (!(pattern->is_prefix || plain.len == pattern->plain.len) ||
+                !pl_bytes_has_prefix(plain, pattern->plain))
+                return true;
+            if (++count > count_max)
+                return false;
+            if (!is_among(out, stem_start, stem_end, term))
+                add_match(vocabulary, pattern, term, false, out);
         }
     }
+    return true;
 }

@@ -9,9 +9,10 @@
 /** One spelling of a word (model/text/words.h). */
 struct pl_term {
     struct pl_postings postings;
-    uint32_t plain;        /* in `plain_forms`, or PL_NO_NAME if it is the spelling */
+    uint32_t plain;        /* in `plain_forms`, or PL_NO_NAME if it is the spelling without its suffix */
     uint32_t next_of_stem; /* another term with the same stem, or PL_NO_NAME */
     uint32_t frequency;    /* in the item that is being added, and otherwise 0 */
+    uint32_t hash;         /* pl_phrase_hash_word() of its plain form */
 };
 
 /** The terms of an inverted index. A text's word is found by its spelling, so each spelling is stemmed only once. */
@@ -39,11 +40,14 @@ static inline struct pl_term *pl_vocabulary_term(const struct pl_vocabulary *voc
 
 struct pl_term_match {
     uint32_t term;
-    uint32_t halves; /* what each occurrence counts */
+    struct pl_occurrence occurrence; /* what each one counts */
 };
 
-/** Append a struct pl_term_match for each term that a word of a query matches. */
-void pl_vocabulary_match(const struct pl_vocabulary *vocabulary, const struct pl_query_word *word,
-                         struct pl_buf *out);
+/** Append a struct pl_term_match for each term that a pattern matches. False: it has given up after `count_max` terms. */
+bool pl_vocabulary_match(const struct pl_vocabulary *vocabulary, const struct pl_query_pattern *pattern,
+                         size_t count_max, struct pl_buf *out);
+
+/** About the memory that it takes without its postings. */
+uint64_t pl_vocabulary_bytes(const struct pl_vocabulary *vocabulary);
 
 #endif

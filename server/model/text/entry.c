@@ -18,7 +18,16 @@ bool pl_text_entry_tenant(const struct pl_index *index, struct pl_item item, str
     return true;
 }
 
-void pl_text_entry_filters(const struct pl_index *index, struct pl_item item, struct pl_buf *out)
+uint32_t pl_text_entry_filter_named(const struct pl_index *index, struct pl_bytes name)
+{
+    for (uint8_t i = 0; i < index->text->filter_count; i++)
+        if (pl_bytes_equal(index->text->filters[i].name, name))
+            return UINT32_C(1) << i;
+    return 0;
+}
+
+void pl_text_entry_filters(const struct pl_index *index, uint32_t filters, struct pl_item item,
+                           struct pl_buf *out)
 {
     struct pl_bytes rest = item.bytes, name;
     struct pl_value value;
@@ -26,7 +35,8 @@ void pl_text_entry_filters(const struct pl_index *index, struct pl_item item, st
     for (const char *from = rest.data; pl_attribute_take(&rest, &name, &value); from = rest.data) {
         const struct pl_key_attribute *attribute = pl_index_find_attribute(index, name);
 
-        if (attribute != NULL && attribute->type == value.type)
+        if (attribute != NULL && attribute->type == value.type &&
+            (filters == PL_TEXT_ALL_FILTERS || (pl_text_entry_filter_named(index, name) & ~filters) == 0))
             pl_buf_append(out, from, (size_t)(rest.data - from));
     }
 }

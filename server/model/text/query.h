@@ -3,46 +3,77 @@
 #define PL_MODEL_TEXT_QUERY_H
 
 #include "model/text/fields.h"
+#include "model/text/phrases.h"
+#include "model/text/typed.h"
 #include "model/text/words.h"
 
 /**
- * What a user has typed, as words and phrases. It is read in two steps, so that all nodes of a ring count the same words even if
- * their Unicode tables differ:
+ * What a user has typed, as words and phrases. It is read in two steps, so that all nodes of a ring count the same words:
  *
- *     text ─ pl_text_query_divide() ─▸ bytes that can be sent and hashed ─ pl_text_query_open() ─▸ struct pl_text_query
+ *     text ─ pl_text_query_divide() ─▸ tokens that can be sent and hashed ─ pl_text_query_open() ─▸ struct pl_text_query
  */
-enum { PL_TEXT_QUERY_BYTES_MAX = 4096 };
-
-struct pl_query_word {
-    struct pl_bytes spelling, plain;
-    struct pl_bytes stem; /* empty in a phrase, where only the plain form matches */
-    uint32_t repeats;     /* how often the query has it, at least 1 */
-    bool is_prefix;       /* it also matches the words whose plain forms begin with its own */
-    bool is_required;     /* by a phrase, or by `match_all` */
+enum {
+    PL_QUERY_TOKENS_MAX =
+        1 << 15,            /* no text within the limit has more. It also keeps a score within 63 bits */
+    PL_QUERY_RUNS_MAX = 16, /* and so many words can be in them. Further ones earn no bonus */
+    PL_QUERY_STATES_MAX =
+        PL_QUERY_TOKENS_MAX + PL_QUERY_RUNS_MAX * PL_SPELLING_BYTES_MAX, /* of its phrases */
 };
 
-/** The plain forms of words that must be adjacent. In scripts without spaces they are single characters. */
-struct pl_query_phrase {
-    const struct pl_bytes *words;
-    const uint32_t *
-        fallbacks; /* for each word: how many still match if the one after it does not (Knuth, Morris and Pratt) */
-    uint32_t count;
+/** Frequencies are counted in halves, because an occurrence that matches only by its prefix counts half. */
+enum { PL_HALVES_OF_PREFIX = 1, PL_HALVES_OF_WORD = 2 };
+
+/** How closely a word of a text matches one of the query, the worst first. */
+enum pl_likeness {
+    PL_LIKE_OTHER_NAME, /* with another suffix, as C for C++ */
+    PL_LIKE_JOINED,     /* by a joined form, as Wi-Fi for wifi, or WiFi for the wi of wi-fi */
+    PL_LIKE_STEM,
+    PL_LIKE_TYPED, /* by the plain form, or its prefix */
+};
+
+/** One way in which a text can have a word of the query. */
+struct pl_query_pattern {
+    struct pl_bytes spelling, plain;
+    struct pl_bytes stem;                /* empty in a phrase, where only the plain form matches */
+    const struct pl_query_pattern *next; /* of the same word */
+    uint32_t word;                       /* its position in the query's words */
+    uint8_t halves;                      /* that a whole word counts */
+    uint8_t suffix;                      /* an enum pl_word_suffix */
+    bool is_prefix;                      /* it also matches the words whose plain forms begin with its own */
+    bool is_unspaced;                    /* such a word must have no further character */
+    bool is_substitute;                  /* it is not the word itself, but for example its joined form */
+};
+
+struct pl_query_word {
+    struct pl_bytes spelling; /* of its token */
+    const struct pl_query_pattern *patterns;
+    uint32_t repeats; /* how often the query has it, at least 1 */
+    uint16_t run_bit; /* 0 unless it is in a run */
+    bool is_prefix, is_exact;
+    bool is_required; /* by a phrase, or by `match_all` */
+};
+
+/** Parts that were typed as one word. An item that has them in that order gets a bonus. */
+struct pl_query_run {
+    const struct pl_phrase *phrase;
+    uint16_t word_bits; /* the `run_bit` of each of its words */
+    uint8_t sixteenths; /* of each word's idf, which is the bonus */
 };
 
 struct pl_text_query {
     const struct pl_text_fields *fields;
     const struct pl_query_word *words; /* distinct. A query without words finds nothing */
     uint32_t word_count;
-    const struct pl_query_phrase *phrases; /* only those of several words */
-    uint32_t phrase_count;
-    const struct pl_query_form *forms; /* the plain forms and stems of the words, sorted */
+    uint32_t pattern_count;
+    struct pl_phrases phrases; /* first those that a hit must have, and then those of the runs */
+    uint32_t required_count;
+    const struct pl_query_run *runs;
+    uint32_t run_count;
+    const struct pl_query_form *forms; /* the plain forms and stems of the patterns, sorted */
     uint32_t form_count;
-    const struct pl_query_word *prefix; /* the word with `is_prefix`, or NULL */
+    const struct pl_query_pattern *const *prefixes;
+    uint32_t prefix_count;
 };
-
-/** `out` is in the arena, and empty if the text has no words. PL_EINVALID if the text is too long, PL_ENOMEM. */
-int pl_text_query_divide(struct pl_bytes text, struct pl_arena *arena, struct pl_bytes *out,
-                         struct pl_reason *why);
 
 /**
  * `divided` may come from another node. It and `fields` must outlive the query, whose other parts are in the arena. With
@@ -51,19 +82,23 @@ int pl_text_query_divide(struct pl_bytes text, struct pl_arena *arena, struct pl
 int pl_text_query_open(struct pl_bytes divided, const struct pl_text_fields *fields, bool match_all,
                        struct pl_arena *arena, struct pl_text_query *out);
 
-/** If `matched` words of a phrase, but not all, have just occurred: how many have after one more word of the text? */
-uint32_t pl_phrase_advance(const struct pl_query_phrase *phrase, uint32_t matched, struct pl_bytes plain);
+/** What an occurrence counts. `halves` is 0 if it does not match. */
+struct pl_occurrence {
+    uint8_t halves;
+    uint8_t likeness; /* an enum pl_likeness */
+};
 
-/** Frequencies are counted in halves, because an occurrence that matches only by its prefix counts half. */
-enum { PL_HALVES_OF_PREFIX = 1, PL_HALVES_OF_WORD = 2 };
+/** Compare a word of a text with one pattern. `has_stem` says that their stems are equal. */
+struct pl_occurrence pl_query_pattern_match(const struct pl_query_pattern *pattern, struct pl_bytes spelling,
+                                            struct pl_bytes plain, bool has_stem);
 
 struct pl_word_match {
     uint32_t word; /* its position in the query's words */
-    uint32_t halves;
+    struct pl_occurrence occurrence;
 };
 
-/** Find the query's words that a word of a text matches. `out` has room for all of them. Returns their number, or PL_ENOMEM. */
-int pl_text_query_match(const struct pl_text_query *query, const struct pl_word *word,
+/** Find up to `count_max` patterns that a word of a text matches. Returns their number, or PL_ENOMEM. */
+int pl_text_query_match(const struct pl_text_query *query, const struct pl_word *word, uint32_t count_max,
                         struct pl_word_match *out);
 
 #endif

@@ -18,44 +18,83 @@ struct pl_word_scorer pl_word_scorer(const struct pl_text_statistics *statistics
                                     .per_length = PL_BM25_K1 * PL_BM25_B / mean_length };
 }
 
+int64_t pl_run_units(const struct pl_text_query *query, const struct pl_text_statistics *statistics,
+                     const struct pl_query_run *run)
+{
+    int64_t units = 0;
+
+    for (uint32_t i = 0; i < query->word_count; i++)
+        if ((query->words[i].run_bit & run->word_bits) != 0)
+            units +=
+                (int64_t)(pl_word_scorer(statistics, statistics->matches[i], 1).units_max / (PL_BM25_K1 + 1));
+    return units / 16 * run->sixteenths;
+}
+
 /* ---- phrases ---------------------------------------------------------------------------------------- */
 
-static bool string_has_phrase(const struct pl_query_phrase *phrase, struct pl_bytes text)
+/* The phrases that an item has not shown yet, by their states. */
+struct missing {
+    uint32_t count;
+    uint8_t bits[PL_QUERY_STATES_MAX / 8 + 1];
+};
+
+static bool is_missing(const struct missing *missing, uint32_t state)
 {
+    return missing->bits[state / 8] >> state % 8 & 1;
+}
+
+static void flip(struct missing *missing, uint32_t state)
+{
+    missing->count += is_missing(missing, state) ? UINT32_MAX : 1;
+    missing->bits[state / 8] ^= (uint8_t)(1 << state % 8);
+}
+
+/* A phrase is found together with the shorter ones that it ends with, so each is visited once. */
+static void find_phrases(const struct pl_phrases *phrases, struct pl_bytes text, struct missing *missing)
+{
+    const struct pl_phrase_state *states = phrases->states;
     struct pl_word_form form;
     struct pl_words words;
     struct pl_word word;
-    uint32_t matched = 0;
+    uint32_t state = 0;
 
-    for (pl_words_init(&words, text); matched < phrase->count;) {
-        if (matched == 0)
-            pl_words_skip_toward(&words, phrase->words[0]);
+    for (pl_words_init(&words, text); missing->count > 0;) {
+        if (state == 0 && phrases->count == 1)
+            pl_words_skip_toward(&words, phrases->list->words[0]);
         if (!pl_words_take(&words, &word))
-            return false;
-        if (word.kind != PL_WORD_PAIR)
-            matched = pl_phrase_advance(phrase, matched, pl_word_plain_view(&word, &form));
+            return;
+        if (pl_word_is_repetition(&word))
+            continue;
+        state = pl_phrases_advance(phrases, state, pl_word_plain_view(&word, &form));
+        for (uint32_t found = states[state].complete; is_missing(missing, found);
+             found = states[states[found].fallback].complete)
+            flip(missing, found);
     }
-    return true;
 }
 
-static bool has_phrase(const struct pl_text_fields *fields, const struct pl_query_phrase *phrase,
-                       struct pl_item item)
+bool pl_text_check_phrases(const struct pl_text_query *query, const struct pl_text_statistics *statistics,
+                           struct pl_item item, int64_t *units)
 {
-    for (uint32_t i = 0; i < fields->count; i++) {
-        struct pl_text_strings strings = pl_text_strings_of(item, fields->list[i].name);
+    const struct pl_phrases *phrases = &query->phrases;
+    struct missing missing;
+
+    missing.count = 0;
+    memset(missing.bits, 0, phrases->state_count / 8 + 1);
+    for (uint32_t i = 0; i < phrases->count; i++)
+        if (!is_missing(&missing, phrases->list[i].state))
+            flip(&missing, phrases->list[i].state);
+    for (uint32_t i = 0; i < query->fields->count && missing.count > 0; i++) {
+        struct pl_text_strings strings = pl_text_strings_of(item, query->fields->list[i].name);
 
         for (struct pl_bytes text; pl_text_strings_take(&strings, &text);)
-            if (string_has_phrase(phrase, text))
-                return true;
+            find_phrases(phrases, text, &missing);
     }
-    return false;
-}
-
-bool pl_text_has_phrases(const struct pl_text_query *query, struct pl_item item)
-{
-    for (uint32_t i = 0; i < query->phrase_count; i++)
-        if (!has_phrase(query->fields, &query->phrases[i], item))
+    for (uint32_t i = 0; i < query->required_count; i++)
+        if (is_missing(&missing, phrases->list[i].state))
             return false;
+    for (const struct pl_query_run *run = query->runs; run < query->runs + query->run_count; run++)
+        if (!is_missing(&missing, run->phrase->state))
+            *units += pl_run_units(query, statistics, run);
     return true;
 }
 
@@ -63,8 +102,9 @@ bool pl_text_has_phrases(const struct pl_text_query *query, struct pl_item item)
 
 struct tally {
     uint32_t length;
-    uint32_t *halves;              /* for each word of the query */
-    struct pl_word_match *matches; /* scratch */
+    int64_t run_units;
+    struct pl_frequency *frequencies; /* for each word of the query */
+    struct pl_word_match *matches;    /* scratch */
 };
 
 static int tally_string(const struct pl_text_query *query, struct pl_bytes text, uint32_t weight,
@@ -75,13 +115,14 @@ static int tally_string(const struct pl_text_query *query, struct pl_bytes text,
 
     pl_words_init_with_i(&words, text, pl_language_small_i(query->fields->language));
     while (pl_words_take(&words, &word)) {
-        int count = pl_text_query_match(query, &word, tally->matches);
+        int count = pl_text_query_match(query, &word, query->pattern_count, tally->matches);
 
         if (count < 0)
             return count;
         for (int i = 0; i < count; i++)
-            tally->halves[tally->matches[i].word] += weight * tally->matches[i].halves;
-        tally->length += word.kind == PL_WORD_PAIR ? 0 : weight;
+            pl_frequency_add(&tally->frequencies[tally->matches[i].word], tally->matches[i].occurrence,
+                             weight);
+        tally->length += pl_word_is_repetition(&word) ? 0 : weight;
     }
     return 0;
 }
@@ -103,18 +144,18 @@ static int tally_item(const struct pl_text_query *query, struct pl_item item, st
 static bool score_tally(const struct pl_text_query *query, const struct pl_text_statistics *statistics,
                         const struct tally *tally, double *score)
 {
-    int64_t units = 0, bonus = 0;
+    int64_t units = tally->run_units, bonus = 0;
     uint32_t found = 0;
 
     for (uint32_t i = 0; i < query->word_count; i++) {
         struct pl_word_scorer scorer;
 
-        if (tally->halves[i] == 0 && query->words[i].is_required)
+        if (tally->frequencies[i].halves == 0 && query->words[i].is_required)
             return false;
-        if (tally->halves[i] == 0)
+        if (tally->frequencies[i].halves == 0)
             continue;
         scorer = pl_word_scorer(statistics, statistics->matches[i], query->words[i].repeats);
-        units += pl_word_units(scorer, tally->halves[i], tally->length);
+        units += pl_word_units(scorer, tally->frequencies[i], tally->length);
         bonus += (int64_t)scorer.units_max;
         found++;
     }
@@ -129,14 +170,14 @@ int pl_text_score_item(const struct pl_text_query *query, const struct pl_text_s
     struct tally tally = { 0 };
     int rc;
 
-    if (query->word_count == 0 || !pl_text_has_phrases(query, item))
+    if (query->word_count == 0 || !pl_text_check_phrases(query, statistics, item, &tally.run_units))
         return 0;
-    tally.halves = calloc(query->word_count, sizeof *tally.halves);
-    tally.matches = calloc(query->word_count, sizeof *tally.matches);
-    rc = tally.halves == NULL || tally.matches == NULL ? PL_ENOMEM : tally_item(query, item, &tally);
+    tally.frequencies = calloc(query->word_count, sizeof *tally.frequencies);
+    tally.matches = calloc(query->pattern_count, sizeof *tally.matches);
+    rc = tally.frequencies == NULL || tally.matches == NULL ? PL_ENOMEM : tally_item(query, item, &tally);
     if (rc == 0)
         rc = score_tally(query, statistics, &tally, score);
-    free(tally.halves);
+    free(tally.frequencies);
     free(tally.matches);
     return rc;
 }

@@ -5,7 +5,8 @@
 #include "model/text/query.h"
 
 /**
- * BM25, with k1 = 2 and b = 0.75. An item with all the words also gets the sum of idf × (k1 + 1).
+ * BM25, with k1 = 2 and b = 0.75. An item with all the words also gets the sum of idf × (k1 + 1), and each run that it has adds a
+ * part of its words' idf. A word counts less if the item does not have it as it was typed.
  *
  * A score's parts are added as integers. So their order does not matter, and every replica gets the same bits, from an index or
  * from the item alone.
@@ -25,8 +26,12 @@ struct pl_text_statistics {
 int pl_text_score_item(const struct pl_text_query *query, const struct pl_text_statistics *statistics,
                        struct pl_item item, double *score);
 
-/** True if the item has each of the query's phrases. An index cannot tell that. */
-bool pl_text_has_phrases(const struct pl_text_query *query, struct pl_item item);
+/**
+ * Read an item for what an index cannot tell. False if it lacks one of the required phrases. Otherwise the bonus of each run that it
+ * has is added to `*units`.
+ */
+bool pl_text_check_phrases(const struct pl_text_query *query, const struct pl_text_statistics *statistics,
+                           struct pl_item item, int64_t *units);
 
 /* ---- the formula, for an index ---- */
 
@@ -42,14 +47,41 @@ struct pl_word_scorer {
 struct pl_word_scorer pl_word_scorer(const struct pl_text_statistics *statistics, uint64_t matches,
                                      uint32_t repeats);
 
-/** What one word adds to the score of an item. `halves` is not 0. */
-static inline int64_t pl_word_units(struct pl_word_scorer scorer, uint32_t halves, uint32_t length)
-{
-    double frequency = halves * 0.5;
+/** The occurrences of one word in one item. It begins as zeroes. */
+struct pl_frequency {
+    uint32_t halves : 30;
+    uint32_t likeness : 2; /* the best enum pl_likeness among them */
+};
 
-    return (int64_t)(scorer.units_max * frequency /
-                     (frequency + PL_BM25_K1 * (1 - PL_BM25_B) + scorer.per_length * length));
+/** Joined forms and other names count only if the item has nothing better, so that no place in a text counts twice. */
+static inline void pl_frequency_add(struct pl_frequency *frequency, struct pl_occurrence occurrence,
+                                    uint32_t count)
+{
+    if (occurrence.likeness > frequency->likeness) {
+        if (frequency->likeness < PL_LIKE_STEM)
+            frequency->halves = 0;
+        frequency->likeness = occurrence.likeness;
+    }
+    if (occurrence.likeness >= PL_LIKE_STEM || occurrence.likeness == frequency->likeness)
+        frequency->halves += occurrence.halves * count;
 }
+
+/** What one word adds to the score of an item that has it. Another form loses just enough to decide between equal items. */
+static inline int64_t pl_word_units(struct pl_word_scorer scorer, struct pl_frequency occurrences,
+                                    uint32_t length)
+{
+    double frequency = occurrences.halves * 0.5;
+    int64_t units = (int64_t)(scorer.units_max * frequency /
+                              (frequency + PL_BM25_K1 * (1 - PL_BM25_B) + scorer.per_length * length));
+
+    if (occurrences.likeness == PL_LIKE_TYPED)
+        return units;
+    return occurrences.likeness == PL_LIKE_OTHER_NAME ? units / 4 : units - units / 128;
+}
+
+/** The bonus of a run. */
+int64_t pl_run_units(const struct pl_text_query *query, const struct pl_text_statistics *statistics,
+                     const struct pl_query_run *run);
 
 static inline double pl_score_of_units(int64_t units)
 {

@@ -18,8 +18,8 @@ struct pl_snippet {
 };
 
 /**
- * The PL_SNIPPET_CHARACTERS of the attribute `name` that have the most distinct words of the query, with … where the text is cut.
- * They come from one of its strings. Without a match they are the beginning of the first, and without a string there are no parts.
+ * The PL_SNIPPET_CHARACTERS of the attribute `name` that have the most distinct phrases of the query, and then the most words, with
+ * … where the text is cut. Cuts and parts lie between grapheme clusters. They come from one of its strings. Without a match they are the beginning of the first, and without a string there are no parts.
  * All of `out` is in the arena. PL_ENOMEM.
  */
 int pl_text_snippet(const struct pl_text_query *query, struct pl_item item, struct pl_bytes name,

@@ -19,6 +19,16 @@ bool pl_unicode_is_mark(int32_t c);
 /** Combining marks, and the vowels and final consonants of Hangul, belong to the character before them. */
 bool pl_unicode_is_attached(int32_t c);
 
+static inline bool pl_unicode_is_hebrew_letter(int32_t c)
+{
+    return c >= 0x5D0 && c <= 0x5F2;
+}
+
+static inline bool pl_unicode_is_cyrillic(int32_t c)
+{
+    return c >= 0x400 && c <= 0x52F;
+}
+
 /** Does `c` belong to the word that begins with `first`? A term also ends where the script changes. */
 bool pl_unicode_continues_word(int32_t first, int32_t c);
 bool pl_unicode_continues_term(int32_t first, int32_t c);

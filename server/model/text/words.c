@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/text/words.h"
 
-#include "base/error.h"
-
 enum {
     WORD_POINTS_MAX = 2 * PL_WORD_BYTES_MAX, /* letters and their marks */
     CHARACTER_POINTS_MAX = 7,                /* so that a pair fits into PL_WORD_BYTES_MAX */
     COMBINING_DOT_ABOVE = 0x307,
     ZERO_WIDTH_SPACE = 0x200B,
+    FULL_WIDTH = 0xFEE0, /* from an ASCII character to its wide form */
     END_OF_TEXT = -1,
+    JOINED_PARTS_MAX = 6,
+    JOINED_DIGITS_MIN = 6, /* 555-1234 is one number, but 10-20 is not */
 };
+
+#define NO_PART UINT32_MAX
 
 void pl_words_init(struct pl_words *words, struct pl_bytes text)
 {
@@ -24,7 +27,163 @@ void pl_words_init_with_i(struct pl_words *words, struct pl_bytes text, int32_t 
     words->point_count = words->points_taken = 0;
     words->last_sign = PL_SIGN_NONE;
     words->has_fast_path = true;
-    words->is_pair_due = false;
+    words->is_pair_due = words->is_joined_due = words->is_after_apostrophe = false;
+    words->next_part_start = NO_PART;
+}
+
+/* ---- signs in and after a word ---------------------------------------------------------------------- */
+
+static bool is_apostrophe(int32_t c)
+{
+    static const int32_t others[] = {
+        U'´', U'ʹ', U'ʻ', U'ʼ', U'ʽ', 0x55A /* Armenian */, 0x5F3 /* Hebrew */, 0x5F4,
+        U'‘', U'’', U'‛', U'′', U'＇'
+    };
+
+    for (size_t i = 0; i < sizeof others / sizeof *others && c >= others[i]; i++)
+        if (c == others[i])
+            return true;
+    return c == '\'' || c == '`';
+}
+
+/* Catalan has the middle dot. */
+static bool is_hyphen(int32_t c)
+{
+    return c == '-' || c == U'·' || c == 0x5BE /* Hebrew */ || c == U'‐' || c == U'‑' || c == U'－';
+}
+
+static bool is_number(struct pl_bytes spelling)
+{
+    int32_t c;
+
+    for (size_t at = 0, len; (len = pl_unicode_decode(spelling, at, &c)) > 0; at += len)
+        if (!pl_unicode_is_digit(c))
+            return false;
+    return true;
+}
+
+static bool is_one_letter(struct pl_bytes spelling)
+{
+    int32_t c;
+
+    return pl_unicode_decode(spelling, 0, &c) == spelling.len && !pl_unicode_is_digit(c);
+}
+
+/* Hebrew abbreviations have a double quotation mark before their last letter. */
+static bool acts_as_apostrophe(int32_t c, struct pl_bytes spelling)
+{
+    int32_t first;
+
+    if (c != '"' && c != U'”')
+        return is_apostrophe(c);
+    pl_unicode_decode(spelling, 0, &first);
+    return pl_unicode_is_hebrew_letter(first);
+}
+
+/* Take the character at `*at` if it is that sign in any width. */
+static bool take_sign(struct pl_bytes text, uint32_t *at, int32_t sign)
+{
+    int32_t c;
+    size_t len = pl_unicode_decode(text, *at, &c);
+
+    if (c != sign && c != sign + FULL_WIDTH && !(sign == '#' && c == U'♯'))
+        return false;
+    *at += (uint32_t)len;
+    return true;
+}
+
+/* The signs of C++17, C# and A+ belong to the name. Those of a+b and issue#7 do not. */
+static void add_suffix(struct pl_words *words, struct pl_word *word)
+{
+    uint32_t end = word->end;
+    const char *suffix;
+    int32_t next;
+
+    if (take_sign(words->text, &end, '+'))
+        suffix = take_sign(words->text, &end, '+') ? "++" : "+";
+    else if (take_sign(words->text, &end, '#'))
+        suffix = "#";
+    else
+        return;
+    pl_unicode_decode(words->text, end, &next);
+    if (word->spelling.len > PL_WORD_BYTES_MAX || is_number(word->spelling) ||
+        (suffix[1] == '\0' && !is_one_letter(word->spelling)) ||
+        (pl_unicode_is_letter_or_digit(next) && !pl_word_is_unspaced_letter(next) &&
+         (!pl_unicode_is_digit(next) || strcmp(suffix, "+") == 0)))
+        return;
+    memcpy(words->spelling + word->spelling.len, suffix, strlen(suffix));
+    word->spelling.len += strlen(suffix);
+    word->end = end;
+    word->is_plain = false;
+}
+
+enum pl_word_suffix pl_word_cut_suffix(struct pl_bytes *spelling)
+{
+    char last = spelling->len > 1 ? spelling->data[spelling->len - 1] : '\0';
+    bool has_two = last == '+' && spelling->len > 2 && spelling->data[spelling->len - 2] == '+';
+
+    if (last != '-' && last != '+' && last != '#')
+        return PL_SUFFIX_NONE;
+    spelling->len -= has_two ? 2 : 1;
+    return last == '-'   ? PL_SUFFIX_JOINED
+           : last == '#' ? PL_SUFFIX_SHARP
+           : has_two     ? PL_SUFFIX_PLUSES
+                         : PL_SUFFIX_PLUS;
+}
+
+/* False if it is too long to be a part. */
+static bool add_part(struct pl_words *words, const struct pl_word *word)
+{
+    if (word->start != words->next_part_start || words->part_count == JOINED_PARTS_MAX ||
+        words->joined_len + word->spelling.len > PL_WORD_BYTES_MAX) {
+        words->joined_len = words->part_count = 0;
+        words->joined_start = word->start;
+    }
+    if (word->spelling.len > PL_WORD_BYTES_MAX)
+        return false;
+    memcpy(words->joined + words->joined_len, word->spelling.data, word->spelling.len);
+    words->joined_len += (uint8_t)word->spelling.len;
+    words->joined_has_apostrophe = words->is_after_apostrophe;
+    words->is_joined_due =
+        ++words->part_count > 1 &&
+        (words->joined_len >= JOINED_DIGITS_MIN || !is_number(pl_bytes(words->joined, words->joined_len)));
+    return true;
+}
+
+/* A dot joins only the letters of an abbreviation, such as U.S.A. */
+static void read_signs(struct pl_words *words, struct pl_word *word)
+{
+    int32_t c = word->end < words->text.len ? (uint8_t)words->text.data[word->end] : 0;
+    size_t len = c < 0x80 ? 1 : pl_unicode_decode(words->text, word->end, &c);
+    bool has_apostrophe = acts_as_apostrophe(c, word->spelling);
+    bool goes_on = has_apostrophe || is_hyphen(c) || (c == '.' && is_one_letter(word->spelling));
+
+    if (goes_on || word->start == words->next_part_start)
+        goes_on &= add_part(words, word);
+    words->next_part_start = goes_on ? word->end + (uint32_t)len : NO_PART;
+    words->is_after_apostrophe = has_apostrophe;
+    if (c == '+' || c == '#' || c >= 0x80)
+        add_suffix(words, word);
+    words->joined_end = word->end;
+}
+
+/* Most words have spaces on both sides. */
+static inline void end_spaced(struct pl_words *words, struct pl_word *word)
+{
+    if (word->start == words->next_part_start ||
+        (word->end < words->text.len && words->text.data[word->end] != ' '))
+        read_signs(words, word);
+}
+
+static void take_joined(struct pl_words *words, struct pl_word *out)
+{
+    words->is_joined_due = false;
+    words->joined[words->joined_len] = '-';
+    *out = (struct pl_word){ .spelling = pl_bytes(words->joined, words->joined_len + 1U),
+                             .start = words->joined_start,
+                             .end = words->joined_end,
+                             .kind = PL_WORD_JOINED,
+                             .has_apostrophe = words->joined_has_apostrophe };
 }
 
 /* ---- ASCII ------------------------------------------------------------------------------------------ */
@@ -62,6 +221,7 @@ static bool take_ascii(struct pl_words *words, struct pl_word *out)
         .end = (uint32_t)end,
         .is_plain = true,
     };
+    end_spaced(words, out);
     return true;
 }
 
@@ -122,6 +282,8 @@ static void decompose_next(struct pl_words *words)
     }
     if (c == ZERO_WIDTH_SPACE) /* folding would remove it */
         words->points[words->point_count++] = c;
+    else if (is_apostrophe(c)) /* some of them are letters */
+        words->points[words->point_count++] = '\'';
     else if (c == 'I' && !is_before_mark(words))
         words->points[words->point_count++] = words->capital_i;
     else if (sign != PL_SIGN_TRADEMARK)
@@ -151,7 +313,7 @@ static void add_point(struct points *points, int32_t c, uint32_t count_max)
 
 /* ---- scripts without spaces ------------------------------------------------------------------------- */
 
-static bool is_unspaced_letter(int32_t c)
+bool pl_word_is_unspaced_letter(int32_t c)
 {
     static const int32_t ranges[][2] = {
         { 0xE00, 0xEFF },     /* Thai and Lao */
@@ -225,17 +387,23 @@ static void take_pair(struct pl_words *words, struct pl_word *out)
 /* Folding leaves the dot of İ on its i, where no stemmer expects one. */
 static void add_to_word(struct points *points, int32_t c)
 {
-    if (c == U'æ' || c == U'œ') {
-        add_point(points, c == U'æ' ? 'a' : 'o', WORD_POINTS_MAX);
+    if (c == U'œ') {
+        add_point(points, 'o', WORD_POINTS_MAX);
         add_point(points, 'e', WORD_POINTS_MAX);
     } else if (c != COMBINING_DOT_ABOVE || points->count == 0 || points->list[points->count - 1] != 'i') {
         add_point(points, c, WORD_POINTS_MAX);
     }
 }
 
+/* All digits count as Latin, so that it makes no difference which ones are typed. */
+static int32_t latin_if_digit(int32_t c)
+{
+    return c >= 0x660 && pl_unicode_is_digit(c) ? '0' : c;
+}
+
 static void take_spaced(struct pl_words *words, struct pl_word *out)
 {
-    int32_t first = peek(words), c = first;
+    int32_t c = peek(words), first = latin_if_digit(c);
     uint32_t letters = 0;
     struct points points;
     struct pl_bytes spelling;
@@ -249,18 +417,24 @@ static void take_spaced(struct pl_words *words, struct pl_word *out)
         words->points_taken++;
         out->end = words->at;
         c = peek(words);
-    } while (c != END_OF_TEXT && pl_unicode_continues_term(first, c) && !is_unspaced_letter(c));
+    } while (c != END_OF_TEXT && pl_unicode_continues_term(first, latin_if_digit(c)) &&
+             !pl_word_is_unspaced_letter(c));
     spelling = pl_unicode_compose(points.list, points.count);
     spelling = pl_bytes_shortened(spelling, PL_SPELLING_BYTES_MAX);
     memcpy(words->spelling, spelling.data, spelling.len);
     out->spelling = pl_bytes(words->spelling, spelling.len);
     words->character_len = 0;
+    end_spaced(words, out);
 }
 
 bool pl_words_take(struct pl_words *words, struct pl_word *out)
 {
     if (words->is_pair_due) {
         take_pair(words, out);
+        return true;
+    }
+    if (words->is_joined_due) {
+        take_joined(words, out);
         return true;
     }
     for (;; words->points_taken++) {
@@ -271,7 +445,7 @@ bool pl_words_take(struct pl_words *words, struct pl_word *out)
         c = peek(words);
         if (c == END_OF_TEXT)
             return false;
-        if (is_unspaced_letter(c)) {
+        if (pl_word_is_unspaced_letter(c)) {
             take_character(words, out);
             return true;
         }
@@ -283,31 +457,4 @@ bool pl_words_take(struct pl_words *words, struct pl_word *out)
         if (c != ZERO_WIDTH_SPACE)
             words->character_len = 0;
     }
-}
-
-/* ---- the plain form --------------------------------------------------------------------------------- */
-
-static bool is_ascii(struct pl_bytes text)
-{
-    uint8_t all = 0;
-
-    for (size_t i = 0; i < text.len; i++)
-        all |= (uint8_t)text.data[i];
-    return all < 0x80;
-}
-
-void pl_word_plain(struct pl_bytes spelling, struct pl_word_form *out)
-{
-    enum { POINTS_MAX = 2 * PL_SPELLING_BYTES_MAX }; /* ΐ has the most: three code points in two bytes */
-    int32_t points[POINTS_MAX + 1];
-    bool follows_letter = false;
-
-    if (!is_ascii(spelling)) {
-        size_t count = pl_unicode_decompose_text(spelling, points, POINTS_MAX);
-
-        spelling = pl_unicode_compose(points, pl_unicode_drop_accents(points, count, &follows_letter));
-    }
-    spelling = pl_bytes_shortened(spelling, PL_WORD_BYTES_MAX);
-    memcpy(out->data, spelling.data, spelling.len);
-    out->len = (uint8_t)spelling.len;
 }

@@ -84,6 +84,36 @@ describe("a text index #direct", function()
       db:search("Tickets/ByText", "printers", { where = { Org = "a" }, after = cursor:sub(5) }))
   end)
 
+  it("follows the path of a nested attribute, unless an attribute has that very name", function()
+    local db = scratch.open { memory = true }
+    assert(db:create_table { table = "Books", partition_key = "Id:N",
+      indexes = { ByText = { text = { "Author.Name", "Parts[1].Tags" } } } })
+    local function found(text)
+      local ids = {}
+      for i, hit in ipairs(assert(db:search("Books/ByText", text))) do ids[i] = hit.item.Id end
+      return ids
+    end
+    assert(db:put("Books", { Id = 1, Author = { Name = "Morgan" }, Parts = { { Tags = "no" }, { Tags = { "sea" } } } }))
+    assert(db:put("Books", { Id = 2, ["Author.Name"] = "Morgan", Author = "Lee", Parts = { "sea" } }))
+    assert.same({ { 2, 1 }, { 1 }, {} }, { found "morgan", found "sea", found "no lee" })
+    assert(db:put("Books", { Id = 1, Author = { Name = "Lee" } }))
+    scratch.same({ ["Author.Name"] = { { text = "Lee", match = true } } },
+      db:search("Books/ByText", "lee", { snippets = { "Author.Name" } })[1].snippets)
+  end)
+
+  it("gives the columns of an import their types and names, and an export keeps other types", function()
+    local bench, client = serve()
+    finally(function() bench:close() end)
+    client:ask('CREATE Goods {"partition_key":"Id:S","indexes":{"ByText":%s}}',
+      '{"text":["Code"],"partition_key":"Shop:S","filters":["Size:S"]}')
+    bench:write("in.csv", "Id,SHOP,size,code\na,17,42,4711\n")
+    bench:run "perilune import $AT Goods in.csv"
+    assert.equal('END {"count":1}', client:ask 'SEARCH Goods/ByText "4711" WHERE Shop = "17" AND Size = "42"')
+    client:ask 'PUT Goods {"Id":"a","Shop":17,"Code":4711}'
+    bench:run "perilune export $AT Goods out.csv && perilune import $AT Goods out.csv"
+    assert.equal('{"Code":4711,"Id":"a","Shop":17}', bench:items "Goods")
+  end)
+
   it("takes any bytes as a text, and explains other mistakes", function()
     local db, own = open_tickets(), { where = { Org = "a" } }
     assert.equal(5, #db:search("Tickets/ByText", "\xff\0jams\xc3", own))
@@ -127,11 +157,13 @@ describe("a text index #direct", function()
 
     client:ask 'ALTER Notes {"indexes":{"All":{"text":["Body"]}}}'
     assert.matches("^ERR LimitExceededException .*%-%-text%-memory%-mb", client:ask 'SEARCH Notes/All "w1x7"')
+    assert.matches('"name":"All".*"unsearchable".*%-%-text%-memory%-mb.*cannot be searched', bench:ask "PROBLEMS")
     search_each()
     for org = 2, 60 do assert.equal("OK", client:ask('DEL Notes {"Org":%d}', org)) end
     for _ in polling() do
       if client:ask 'SEARCH Notes/All "w1x7"' == 'END {"count":1}' then break end
     end
+    assert.not_matches("unsearchable", bench:ask "PROBLEMS")
     client:ask "DROP Notes"
     for _ in polling() do
       if client:ask "STATS":find '"text_bytes":0,' then break end

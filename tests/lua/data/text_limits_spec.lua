@@ -97,6 +97,27 @@ describe("a text index #direct", function()
     end
   end)
 
+  it("never fails while its live texts fit, whichever index has the replaced ones", function()
+    serve("--text-memory-mb", "1", "--sync", "never")
+    for _, name in ipairs { "Edited", "Growing" } do
+      client:ask('CREATE %s {"partition_key":"Id:N","indexes":{"ByText":{"text":["Body"]}}}', name)
+    end
+    local function put(name, id, round)
+      local word = ("%dr%d"):format(id, round)
+      assert.equal("OK", client:ask('PUT %s {"Id":%d,"Body":"%s"}', name, id, words_of(word, 200)))
+      assert.equal('END {"count":1}', client:ask('SEARCH %s/ByText "w%sx7 " SELECT Id', name, word))
+    end
+    local count = 0
+    while store.stat(client, "text_bytes") < 0.55 * (1 << 20) do
+      count = count + 1
+      put("Edited", count, 1)
+    end
+    for id = 1, count * 2 // 5 do put("Edited", id, 2) end
+    for id = 1, count * 2 // 5 do put("Growing", id, 1) end
+    for id = 1, count do put("Edited", id, 3) end
+    assert.is_nil(bench.server:read_log():find "cannot be searched")
+  end)
+
   it("is searched beside writes, loads, compactions, evictions and drops #threads", function()
     local ORGS, ROUNDS = 24, tonumber(os.getenv "PL_ROUNDS") or 6
     serve("--text-memory-mb", "1")

@@ -7,7 +7,7 @@ texts.__index = texts
 local MODULE = [[
 return { edition = 2027, table = "Docs", partition_key = "Org:S", sort_key = "No:S", %s
   indexes = {
-    All = { text = { Title = %d, Body = 1 }, filters = { "State:S", "Year:N" } },
+    All = { text = { Title = %d, Body = 1 }, filters = { "State:S", "Year:N", "At:N" } },
     Own = { text = { Title = %d, Body = 1 }, partition_key = "Org:S" },
     Team = { text = { Title = %d, Body = 1 }, partition_key = "Team:S", filters = { "State:S" } },
   },
@@ -34,7 +34,9 @@ end
 
 local function sentence(most)
   local words = {}
-  for i = 1, math.random(0, most) do words[i] = word() end
+  for i = 1, math.random(0, most) do
+    words[i] = word() .. (math.random(5) == 1 and pick { "-", "/" } .. word() or "")
+  end
   return table.concat(words, " ")
 end
 
@@ -56,7 +58,8 @@ end
 function texts.item(org, no)
   return { Org = org, No = no, Title = math.random(9) > 1 and sentence(3) or 5,
     Body = math.random(4) > 1 and sentence(12) or { sentence(4), 1, sentence(4) },
-    Team = pick { "red", "blue", "blue", 1 }, State = pick(STATES), Year = math.random(2020, 2024) }
+    Team = pick { "red", "blue", "blue", 1 }, State = pick(STATES), Year = math.random(2020, 2024),
+    At = math.random(10000) }
 end
 
 local function key_of(number)
@@ -111,19 +114,38 @@ local function strings_of(item, weight)
   return strings
 end
 
+local function frequency_of(spellings, wanted, is_prefix)
+  local frequency = 0
+  for _, each in ipairs(spellings) do
+    local share = each.text == wanted and 1 or is_prefix and each.text:sub(1, #wanted) == wanted and 0.5 or 0
+    frequency = frequency + share * each.weight
+  end
+  return frequency
+end
+
 local function measure(item, weight, query)
-  local found = { length = 0, frequencies = {}, has_phrase = not query.phrase }
-  for i = 1, #query.words do found.frequencies[i] = 0 end
+  local found = { length = 0, frequencies = {}, shares = {}, has_phrase = not query.phrase, has_run = false }
+  local parts, joined, pair = {}, {}, (" %s %s "):format(query.words[1], query.words[2])
   for _, string in ipairs(strings_of(item, weight)) do
-    found.has_phrase = found.has_phrase or (" " .. string.text .. " "):find(" " .. query.phrase .. " ", 1, true)
-    for spelling in string.text:gmatch "%S+" do
-      found.length = found.length + string.weight
-      for i, wanted in ipairs(query.words) do
-        local is_prefix = query.has_prefix and i == #query.words and spelling:sub(1, #wanted) == wanted
-        local share = spelling == wanted and 1 or is_prefix and 0.5 or 0
-        found.frequencies[i] = found.frequencies[i] + share * string.weight
+    if (" " .. string.text:gsub("%A", " ") .. " "):find(pair, 1, true) then
+      found.has_phrase, found.has_run = true, query.sign ~= nil
+    end
+    for text in string.text:gmatch "%a+" do
+      parts[#parts + 1], found.length = { text = text, weight = string.weight }, found.length + string.weight
+    end
+    for a, b in string.text:gmatch "(%a+)%-(%a+)" do joined[#joined + 1] = { text = a .. b, weight = string.weight } end
+  end
+  for i, wanted in ipairs(query.words) do
+    local is_prefix = query.has_prefix and i == #query.words
+    local frequency, share = frequency_of(parts, wanted, is_prefix), 1
+    if frequency == 0 and not (query.phrase and i <= 2) then
+      frequency, share = frequency_of(joined, wanted, is_prefix), 127 / 128
+      for _, spellings in ipairs(query.sign == "-" and i <= 2 and { parts, joined } or {}) do
+        frequency = frequency +
+          frequency_of(spellings, query.words[1] .. query.words[2], query.has_prefix and #query.words == 2)
       end
     end
+    found.frequencies[i], found.shares[i] = frequency, share
   end
   return found
 end
@@ -134,7 +156,8 @@ local function score(found, query, statistics)
     local n = statistics.matches[i]
     local most = (i == 1 and query.repeats or 1) * math.log(1 + (statistics.count - n + 0.5) / (n + 0.5)) * 3
     local norm = 2 * (0.25 + 0.75 * found.length * statistics.count / statistics.length)
-    sum, bonus = sum + most * frequency / (frequency + norm), bonus + most
+    sum, bonus = sum + found.shares[i] * most * frequency / (frequency + norm), bonus + most
+    if found.has_run and i <= 2 then sum = sum + most / 3 * (query.sign == "-" and 1 / 8 or 1 / 2) end
     matched = matched + (frequency > 0 and 1 or 0)
   end
   if not found.has_phrase or matched < (query.match == "all" and #query.words or 1) then return nil end
@@ -157,7 +180,8 @@ function texts:scan(query)
   end
   for key, found in pairs(measured) do
     local value = score(found, query, statistics)
-    hits[key] = value and { score = value, shape = found.length .. " " .. table.concat(found.frequencies, " ") }
+    hits[key] = value and { score = value, shape = ("%d %s %s %s"):format(found.length,
+      table.concat(found.frequencies, " "), table.concat(found.shares, " "), found.has_run) }
   end
   return hits
 end
@@ -170,6 +194,7 @@ local SOURCES = {
     return "All", 'State <> "open" AND Year > 2021',
       function(item) return item.State ~= "open" and item.Year > 2021 end
   end,
+  function() return "All", "At < 5000", function(item) return item.At < 5000 end end,
   function() return "All", "attribute_not_exists(State)", function(item) return item.State == 7 end end,
   function()
     local org = pick(ORGS)
@@ -196,6 +221,9 @@ function texts.query()
     query.text = ('"%s" %s'):format(query.phrase, query.words[3] or "")
   elseif #query.words > 1 and math.random(4) == 1 then
     query.text, query.repeats = query.words[1] .. " " .. query.text, 2
+  elseif #query.words > 1 and math.random(2) == 1 then
+    query.sign = pick { "-", "/" }
+    query.text = query.text:gsub(" ", query.sign, 1)
   end
   query.has_prefix = query.text:find "%a$" and math.random(2) == 1
   query.text = query.text .. (query.has_prefix and "" or " ")

@@ -5,6 +5,8 @@
 
 #include "failing_allocation.h"
 
+#include <math.h>
+
 enum { KEY_COUNT = 600, QUERY_WORDS_MAX = 32 };
 
 /* What a simple scan knows of each key. */
@@ -57,15 +59,17 @@ static void begin(const char *language)
 /* A few words are in most texts, and many are rare. */
 static struct pl_bytes random_words(uint32_t count)
 {
-    static const char *const common[] = { "the",  "the",     "the",    "the",  "of",   "run",
-                                          "runs", "Running", "runner", "café", "cafe", "cafés",
-                                          "東京", "京都",    "京",     "then" };
+    static const char *const common[] = { "the",     "the",    "the",   "the",     "of",    "run",  "runs",
+                                          "Running", "runner", "café",  "cafe",    "cafés", "東京", "京都",
+                                          "京",      "then",   "wi-fi", "WiFi",    "run's", "1.5",  "5.1",
+                                          "C++",     "c",      "장박",  "장바구니" };
 
     pl_buf_clear(&text);
     pl_buf_append_byte(&text, ' ');
     for (uint32_t i = 0; i < count; i++) {
         if (below(3) > 0)
-            pl_buf_append_format(&text, " %s", common[below(1 + below(sizeof common / sizeof *common))]);
+            pl_buf_append_format(&text, " %s",
+                                 common[below(2) == 0 ? below(4) : below(sizeof common / sizeof *common)]);
         else
             pl_buf_append_format(&text, " w%u", below(1 + below(1500)));
     }
@@ -114,8 +118,8 @@ static void compact(void)
     int rc;
 
     while ((rc = pl_inverted_compact(inverted)) == 1)
-        CHECK(pl_inverted_needs_compaction(inverted));
-    CHECK(rc == 0 && !pl_inverted_needs_compaction(inverted));
+        CHECK(pl_inverted_needs_compaction(inverted, UINT64_MAX));
+    CHECK(rc == 0 && !pl_inverted_needs_compaction(inverted, UINT64_MAX));
 }
 
 static struct pl_text_query query_of(struct pl_bytes typed, bool match_all)
@@ -174,8 +178,8 @@ static void count_row(const struct pl_text_query *query, const struct row *row,
 
         CHECK(pl_item_find(row->item, fields.list[i].name, &value));
         for (pl_words_init(&words, value.payload); pl_words_take(&words, &word);) {
-            length += word.kind == PL_WORD_PAIR ? 0 : fields.list[i].weight;
-            for (int count = pl_text_query_match(query, &word, matches); count > 0; count--)
+            length += pl_word_is_repetition(&word) ? 0 : fields.list[i].weight;
+            for (int count = pl_text_query_match(query, &word, QUERY_WORDS_MAX, matches); count > 0; count--)
                 has[matches[count - 1].word] = true;
         }
     }
@@ -204,23 +208,38 @@ static const struct row *row_of(struct pl_bytes key)
 }
 
 /* Frees the ranking. */
-static void check_hits(struct pl_ranking *ranking, const struct pl_text_query *query, const struct row *hits,
-                       size_t count)
+static void check_hits(struct pl_ranking *ranking, const struct pl_ranking_request *request,
+                       const struct row *hits, size_t count)
 {
+    static struct row completed[KEY_COUNT];
+    const struct pl_text_query *query = request->query;
+    double most = INFINITY;
     struct pl_ranked ranked;
     size_t found = 0;
 
     while (pl_ranking_next(ranking, &ranked) == 1) {
         const struct row *row = row_of(ranked.key);
 
-        if (!pl_text_has_phrases(query, row->item))
+        CHECK(ranked.score <= most);
+        most = ranked.score;
+        if (!pl_text_check_phrases(query, pl_ranking_statistics(ranking), row->item, &ranked.units))
             continue;
-        CHECK(found < count && strcmp(row->key, hits[found].key) == 0 && ranked.score == hits[found].score);
+        completed[found] = *row;
+        completed[found].score = pl_score_of_units(ranked.units);
+        CHECK(completed[found].score <= most && (query->run_count > 0 || completed[found].score == most));
+        if (request->after_key.len > 0 && compare_rows(&completed[found], hits - 1) <= 0) {
+            CHECK(query->run_count > 0);
+            continue;
+        }
         CHECK(ranked.partition == row->partition &&
               ranked.fields_hash == pl_text_fields_hash(&fields, row->item));
         found++;
     }
     CHECK(found == count);
+    if (query->run_count > 0)
+        qsort(completed, found, sizeof *completed, compare_rows);
+    for (size_t i = 0; i < count; i++)
+        CHECK(compare_rows(&completed[i], &hits[i]) == 0);
     pl_ranking_free(ranking);
 }
 
@@ -251,12 +270,12 @@ static void compare_with_scan(struct pl_ranking_request request)
 
     ranking = rank(&request);
     check_statistics(ranking, &statistics, query->word_count);
-    check_hits(ranking, query, hits, count);
+    check_hits(ranking, &request, hits, count);
 
     request.only_counts = true;
     ranking = rank(&request);
     check_statistics(ranking, &statistics, query->word_count);
-    check_hits(ranking, query, hits, 0);
+    check_hits(ranking, &request, hits, 0);
 
     if (count > 0) {
         size_t last = below((uint32_t)count);
@@ -265,7 +284,7 @@ static void compare_with_scan(struct pl_ranking_request request)
         request.statistics = &statistics;
         request.after_score = hits[last].score;
         request.after_key = pl_str(hits[last].key);
-        check_hits(rank(&request), query, hits + last + 1, count - last - 1);
+        check_hits(rank(&request), &request, hits + last + 1, count - last - 1);
     }
 }
 
@@ -305,7 +324,7 @@ static void compare_while_writing(const char *language, uint32_t tenant_count)
             else
                 pl_inverted_remove(inverted, pl_str(row->key));
         }
-        if (pl_inverted_needs_compaction(inverted)) {
+        if (pl_inverted_needs_compaction(inverted, UINT64_MAX)) {
             compact();
             compactions++;
         }
@@ -401,8 +420,28 @@ static void a_large_ranking_pauses_before_a_long_walk(void)
         CHECK(pl_ranking_next(ranking, &ranked) == 1 && pl_bytes_equal(ranked.key, pl_str(key)));
     }
     pl_ranking_free(ranking);
-    query = query_of(pl_str("t"), false);
-    CHECK(pl_ranking_new(inverted, &request, &ranking) == 0 && pl_ranking_undivided_steps(ranking) == COUNT);
+}
+
+static void a_ranking_pauses_before_it_finds_very_many_terms(void)
+{
+    struct pl_text_query query;
+    struct pl_ranking_request request = { .query = &query, .tenant = pl_bytes("", 1) };
+    struct pl_ranking *ranking;
+    struct pl_ranked ranked;
+
+    begin("");
+    pl_buf_clear(&text);
+    for (int i = 0; i < 12000; i++)
+        pl_buf_append_format(&text, "order%d ", i);
+    pl_buf_append_byte(&text, '\0');
+    set_texts(&rows[0], "", text.data);
+    rows[0].tenant = 0;
+    CHECK(!pl_inverted_puts_quickly(inverted, text.len) && pl_inverted_puts_quickly(inverted, 100) &&
+          put(&rows[0]) == 0);
+    query = query_of(pl_str("order"), false);
+    CHECK(pl_ranking_new(inverted, &request, &ranking) == 0 && pl_ranking_run(ranking, 1000) == 1);
+    CHECK(pl_ranking_undivided_steps(ranking) == UINT64_MAX && pl_ranking_run(ranking, UINT64_MAX) == 0);
+    CHECK(pl_ranking_next(ranking, &ranked) == 1);
     pl_ranking_free(ranking);
 }
 
@@ -418,10 +457,10 @@ static void memory_follows_the_live_items(void)
     full = charged;
     for (struct row *row = rows; row < rows + KEY_COUNT; row++)
         CHECK(!row->exists || put(row) == 0);
-    CHECK(charged == full && !pl_inverted_needs_compaction(inverted));
+    CHECK(charged == full && !pl_inverted_needs_compaction(inverted, UINT64_MAX));
     for (struct row *row = rows; row < rows + KEY_COUNT; row++)
         pl_inverted_remove(inverted, pl_str(row->key));
-    CHECK(pl_inverted_item_count(inverted) == 0 && pl_inverted_needs_compaction(inverted));
+    CHECK(pl_inverted_item_count(inverted) == 0 && pl_inverted_needs_compaction(inverted, UINT64_MAX));
     compact();
     CHECK(charged == empty);
 }
@@ -483,6 +522,7 @@ int main(void)
     RUN(postings_keep_any_gap_and_frequency);
     RUN(a_ranking_keeps_its_items_until_a_compaction);
     RUN(a_large_ranking_pauses_before_a_long_walk);
+    RUN(a_ranking_pauses_before_it_finds_very_many_terms);
     RUN(memory_follows_the_live_items);
     RUN(a_refusing_budget_leaves_the_index_sound);
     RUN(a_failed_allocation_leaves_the_index_sound);

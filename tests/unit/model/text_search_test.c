@@ -41,7 +41,18 @@ static const char *plain_words(const char *text)
     struct pl_word word;
 
     for (pl_words_init(&words, pl_str(text)); pl_words_take(&words, &word);)
-        show(pl_word_plain_view(&word, &form));
+        if (word.kind != PL_WORD_JOINED)
+            show(pl_word_plain_view(&word, &form));
+    return kept();
+}
+
+static const char *spellings(const char *text)
+{
+    struct pl_words words;
+    struct pl_word word;
+
+    for (pl_words_init(&words, pl_str(text)); pl_words_take(&words, &word);)
+        show(word.spelling);
     return kept();
 }
 
@@ -121,9 +132,9 @@ static void scripts_without_spaces_give_characters_and_pairs(void)
 {
     CHECK_TEXT(plain_words("東京都"), "東 京 東京 都 京都");
     CHECK_TEXT(plain_words("東 京、都a府"), "東 京 都 a 府");
-    CHECK_TEXT(plain_words("ｶﾞｽが"), "ガ ス ガス が スが");
-    CHECK_TEXT(plain_words("한국"), "한 국 한국");
-    CHECK_TEXT(plain_words("กินข้าว๑๒"), "กิ น กิน ข้ นข้ า ข้า ว าว ๑๒");
+    CHECK_TEXT(spellings("ｶﾞｽが"), "ガ ス ガス が スが");
+    CHECK_TEXT(spellings("한국"), "한 국 한국");
+    CHECK_TEXT(plain_words("กินข้าว๑๒"), "กิ น กิน ข้ นข้ า ข้า ว าว 12");
     CHECK(finds("", "좋아", "좋아ㅠㅠ"));
 }
 
@@ -152,13 +163,13 @@ static const char *const PIECES[] = { "a",
                                       "ß",
                                       "Σ",
                                       "ά",
-                                      "й",
+                                      "ա",
                                       "™",
                                       "Ⓐ",
                                       "㎏",
                                       "½",
                                       "ﬁ",
-                                      "ʼ",
+                                      "ˆ",
                                       "ø",
                                       "İ",
                                       "🙂",
@@ -170,6 +181,12 @@ static const char *const PIECES[] = { "a",
                                       "한",
                                       "ㅠ",
                                       "œ",
+                                      "ʼ",
+                                      "'",
+                                      ".",
+                                      "+",
+                                      "#",
+                                      "١",
                                       "\xff",
                                       "0123456789012345678901234567890123456789" };
 enum { SPACED_COUNT = 29 };
@@ -201,7 +218,8 @@ static int count_word(const char *text, const char *plain, bool skips)
     struct pl_word word;
 
     pl_words_init(&words, pl_str(text));
-    for (int count = 0;; count += pl_bytes_equal(pl_word_plain_view(&word, &form), pl_str(plain))) {
+    for (int count = 0;; count += word.kind != PL_WORD_JOINED &&
+                                  pl_bytes_equal(pl_word_plain_view(&word, &form), pl_str(plain))) {
         if (skips)
             pl_words_skip_toward(&words, pl_str(plain));
         if (!pl_words_take(&words, &word))
@@ -305,6 +323,57 @@ static void a_zero_width_space_separates_only_words_that_have_spaces(void)
     CHECK(finds("", "กินข้าว", "กิน\u200Bข้าว") && finds("", "กิน\u200Bข้าว", "กินข้าว"));
 }
 
+static void a_stemmer_gets_the_letters_that_it_knows(void)
+{
+    CHECK(finds("greek", "ισαισα ", "#ίσαίσα") && !finds("greek", "αθήνα ", "#ίσαίσα"));
+    CHECK(finds("romanian", "activitate ", "Activități") && finds("romanian", "localității ", "localităţi"));
+    CHECK(finds("danish", "juletræ ", "juletræer") && finds("danish", "juletraeer ", "juletræer"));
+    CHECK(finds("english", "encyclopædias ", "encyclopaedia"));
+    CHECK(finds("russian", "замками ", "за\u0301мок за\u0301мки") &&
+          finds("russian", "руками ", "руко\u0301й"));
+}
+
+static void what_people_leave_out_makes_no_difference(void)
+{
+    static const char *const pairs[][2] = {
+        { "كتاب", "كِتَاب" },         { "احمد", "أحمد" },   { "مرحبا", "مرحـــبا" }, { "مدرسه", "مدرسة" },
+        { "كيف", "کیف" },           { "שלום", "שָׁלוֹם" },   { "וואס", "װאָס" },       { "федор", "Фёдор" },
+        { "замок", "за\u0301мок" }, { "जरूर", "ज़रूर" },     { "2027", "٢٠٢٧" },      { "a19", "a۱۹" },
+        { "905", "९०५" },           { "п'ять", "пʼять" },
+    };
+
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++)
+        CHECK_TEXT(plain_words(pairs[i][1]), plain_words(pairs[i][0]));
+    CHECK(!finds("", "мои ", "мой") && !finds("", "іжа ", "їжа") && !finds("", "кука ", "куќа"));
+    CHECK(!finds("", "कल ", "काल") && finds("", "ـــ", "ـــ"));
+}
+
+static void hyphens_and_apostrophes_also_give_joined_forms(void)
+{
+    CHECK_TEXT(spellings("O'Neill’s Wi-Fi, a - b--c"), "o neill oneill- s oneills- wi fi wifi- a b c");
+    CHECK_TEXT(spellings("U.S.A. end.Next 1.5 10-20 555-1234"),
+               "u s us- a usa- end next 1 5 10 20 555 1234 5551234-");
+    CHECK_TEXT(spellings("C++17 c# A+ a+b issue#7 18+ Ｃ＋＋"), "c++ 17 c# a+ a b issue 7 18 c++");
+    CHECK(finds("", "oneill ", "O'Neill's") && finds("", "dont know", "don´t know") &&
+          finds("", "mt1023 ", "MT-1023"));
+    CHECK(finds("", "e-mail set", "set up email") && finds("", "wi-f", "WiFi") &&
+          finds("", "wi-fi ", "wi fi"));
+    CHECK(finds("english", "women's boots", "Womens boots") && finds("french", "l'hôtel ", "un hôtel"));
+    CHECK(finds("", "צהל ", "צה\"ל") && finds("", "צה״ל", "צה\"ל") && finds("", "colleccio ", "col·lecció"));
+    CHECK(!finds("", "15 ", "1-5 1.5") && !finds("", "\"wifi\"", "Wi-Fi") && finds("", "c++", "C"));
+}
+
+static void the_last_character_may_be_unfinished(void)
+{
+    static const char *const stages[] = { "ㄷ",   "다",   "달",   "닭",     "닭ㄱ",
+                                          "닭고", "닭과", "닭광", "닭과오", "닭과옷" };
+
+    for (size_t i = 0; i < sizeof stages / sizeof *stages; i++)
+        CHECK_MSG(finds("", stages[i], "닭과옷"), "%s", stages[i]);
+    CHECK(finds("", "달거", "달걀 달거리") && finds("", "닭", "달걀") && !finds("", "닭 ", "달걀"));
+    CHECK(finds("", "กินข", "กินข้าว") && !finds("", "กินข ", "กินข้าว") && !finds("", "장보", "장바구니"));
+}
+
 /* ---- queries ---------------------------------------------------------------------------------------- */
 
 static const char *described(const char *text)
@@ -312,14 +381,15 @@ static const char *described(const char *text)
     struct pl_text_query query = query_of(text, "english", false);
 
     for (uint32_t i = 0; i < query.word_count; i++) {
-        show(query.words[i].plain);
+        show(query.words[i].spelling);
         pl_buf_append_format(&shown, "%s%s", query.words[i].is_prefix ? "*" : "",
                              query.words[i].is_required ? "!" : "");
         if (query.words[i].repeats > 1)
             pl_buf_append_format(&shown, "×%u", query.words[i].repeats);
     }
-    for (uint32_t i = 0; i < query.phrase_count; i++)
-        pl_buf_append_format(&shown, " (%u)", query.phrases[i].count);
+    for (uint32_t i = 0; i < query.phrases.count; i++)
+        pl_buf_append_format(&shown, i < query.required_count ? " (%u)" : " ~%u",
+                             query.phrases.list[i].count);
     return kept();
 }
 
@@ -340,6 +410,22 @@ static void only_pairs_of_quotation_marks_are_syntax(void)
     CHECK(strstr(why.text, "4096") != NULL);
 }
 
+static void a_mark_after_a_letter_or_digit_opens_no_phrase(void)
+{
+    CHECK_TEXT(described("frame 8\" x 10” "), "frame 8 x 10");
+    CHECK_TEXT(described("8\" \"oak frame\""), "8 oak! frame! (2)");
+    CHECK_TEXT(described("找\"東京\""), "找 東京! (2)");
+    CHECK(finds("", "\"דובר צה\"ל\"", "דובר צה״ל") && !finds("", "\"דובר צה\"ל\"", "דובר צה, לא ל"));
+}
+
+static void parts_of_one_word_make_a_run(void)
+{
+    CHECK_TEXT(described("10.0.1.2 a—b"), "10 0 1 2 a b* ~4");
+    CHECK_TEXT(described("women's"), "women ~2");
+    CHECK_TEXT(described("l'hôt"), "hôt* ~2");
+    CHECK_TEXT(described("c++"), "c");
+}
+
 static void a_damaged_query_is_refused(void)
 {
     static const char *const damaged[] = { "\2", "\2\2a", "\5\1a", "\4\1a", "\2\1\xff", "\1\1a\1\1b" };
@@ -358,6 +444,30 @@ static void a_phrase_is_adjacent_in_one_string_and_not_stemmed(void)
     CHECK(finds("", "\"a a b a a c\"", "a a a b a a b a a c") && !finds("", "\"a a b\"", "a b a b"));
     CHECK(finds("", "\"東京都\"", "新東京都庁") && !finds("", "\"東京都\"", "東京と京都"));
     CHECK(!finds("", "\"a b\" \"c d\"", "a b d c"));
+}
+
+static void all_phrases_are_found_in_one_pass(void)
+{
+    static const char *const letters[] = { " a", " b", " c" };
+    uint64_t seed = test_seed();
+
+    for (int round = 0; round < test_count(3000, 30000); round++) {
+        const char *text =
+            repeated(repeated(random_text(&seed, letters, 3), random_text(&seed, letters, 2), 2), " ", 1);
+        const char *typed = "";
+        bool has_all = true;
+
+        for (uint64_t count = 1 + test_random(&seed) % 4; count > 0; count--) {
+            const char *phrase = "";
+
+            for (uint64_t length = 2 + test_random(&seed) % 3; length > 0; length--)
+                phrase = repeated(phrase, letters[test_random(&seed) % 2], 1);
+            has_all &= strstr(text, phrase) != NULL;
+            typed = repeated(repeated(repeated(typed, "\"", 1), phrase, 1), "\"", 1);
+        }
+        CHECK_MSG(finds("", typed, text) == has_all, "%s in%s", typed, text);
+        pl_arena_reset(&arena);
+    }
 }
 
 /* ---- scores ----------------------------------------------------------------------------------------- */
@@ -383,6 +493,31 @@ static void the_score_is_bm25(void)
     statistics = (struct pl_text_statistics){ UINT64_MAX, 0, (uint64_t[]){ 0, UINT64_MAX } };
     CHECK(pl_text_score_item(&query, &statistics, item_of("toner", "print"), &score) == 1 && score > 0 &&
           score < 1000);
+}
+
+static double score_of(const char *text, const char *body)
+{
+    struct pl_text_query query = query_of(text, "english", false);
+    struct pl_text_statistics statistics = { 100, 1200, (uint64_t[]){ 5, 5, 5, 5 } };
+    double score = 0;
+
+    CHECK(pl_text_score_item(&query, &statistics, item_of("", body), &score) == 1);
+    return score;
+}
+
+static void what_was_typed_comes_first(void)
+{
+    double idf = log(1 + 95.5 / 5.5),
+           gap = score_of("universe", "universe") - score_of("universe", "university");
+
+    CHECK(gap > 0 && gap < score_of("universe", "a universe") - score_of("universe", "a very big universe"));
+    CHECK(score_of("wifi ", "WiFi router") > score_of("wifi ", "Wi-Fi"));
+    CHECK(score_of("women ", "women's") == score_of("women ", "women s"));
+    CHECK(score_of("c++", "a long text about C++") > score_of("c++", "C") &&
+          score_of("c ", "in C") > score_of("c ", "C#"));
+    CHECK(fabs(score_of("1.5 ", "1.5") - score_of("1.5 ", "5.1") - idf) < 1e-9);
+    CHECK(fabs(score_of("well-known ", "well known") - score_of("well-known ", "known well") - idf / 4) <
+          1e-9);
 }
 
 /* ---- snippets --------------------------------------------------------------------------------------- */
@@ -428,6 +563,19 @@ static void a_long_text_is_cut_around_the_most_words(void)
     CHECK_TEXT(snippet_of("é", "Body", repeated("", "é", 300)), repeated(repeated("[", "é", 200), "]…", 1));
 }
 
+static void a_snippet_prefers_a_phrase_and_keeps_characters_whole(void)
+{
+    const char *text = repeated(repeated("order of out 2.1 ", "word ", 100), "out of order 1.2", 1);
+
+    CHECK(strstr(snippet_of("\"out of order\"", "Body", text), "[out] [of] [order]") != NULL);
+    CHECK(strstr(snippet_of("1.2", "Body", text), "[1].[2]") != NULL);
+    CHECK_TEXT(snippet_of("wifi well", "Body", "well-known Wi-Fi"), "[well]-known [Wi-Fi]");
+    CHECK_TEXT(snippet_of("京", "Body", repeated(repeated("", "🇩🇪", 200), "京", 1)),
+               repeated(repeated("…", "🇩🇪", 99), "[京]", 1));
+    CHECK_TEXT(snippet_of("京", "Body", repeated("京", "👩\u200D🚀", 100)),
+               repeated(repeated("[京]", "👩\u200D🚀", 66), "…", 1));
+}
+
 int main(void)
 {
     RUN(words_are_folded);
@@ -440,12 +588,21 @@ int main(void)
     RUN(words_match_by_plain_form_or_stem);
     RUN(a_capital_i_is_dotless_only_in_turkish);
     RUN(a_zero_width_space_separates_only_words_that_have_spaces);
+    RUN(a_stemmer_gets_the_letters_that_it_knows);
+    RUN(what_people_leave_out_makes_no_difference);
+    RUN(hyphens_and_apostrophes_also_give_joined_forms);
+    RUN(the_last_character_may_be_unfinished);
+    RUN(a_mark_after_a_letter_or_digit_opens_no_phrase);
+    RUN(parts_of_one_word_make_a_run);
     RUN(only_pairs_of_quotation_marks_are_syntax);
     RUN(a_damaged_query_is_refused);
     RUN(a_phrase_is_adjacent_in_one_string_and_not_stemmed);
+    RUN(all_phrases_are_found_in_one_pass);
     RUN(the_score_is_bm25);
+    RUN(what_was_typed_comes_first);
     RUN(a_snippet_marks_whole_words_of_the_original);
     RUN(a_long_text_is_cut_around_the_most_words);
+    RUN(a_snippet_prefers_a_phrase_and_keeps_characters_whole);
     pl_arena_deinit(&arena);
     pl_buf_deinit(&shown);
     pl_buf_deinit(&item_bytes);
