@@ -41,7 +41,8 @@ int pl_search_hit_project(const struct pl_operation *op, struct pl_hit *hit, str
 
 /** The best hits so far, sorted and projected. It begins as zeroes, except for `wanted`. */
 struct pl_best_hits {
-    struct pl_hit all[PL_HITS_MAX]; /* each owns one allocation, which begins with its key */
+    /* A text search keeps one beyond its limit. Each owns one allocation, which begins with its key. */
+    struct pl_hit all[PL_HITS_MAX + 1];
     uint32_t count, wanted;
     struct pl_arena arena; /* these two are scratch memory */
     struct pl_buf bytes;
