@@ -9,6 +9,7 @@ add_subdirectory(archive)
 add_subdirectory(region)
 add_subdirectory(line)
 add_subdirectory(http)
+add_subdirectory(gateway)
 add_subdirectory(cache)
 add_subdirectory(proxy)
 add_subdirectory(admin)
@@ -23,6 +24,7 @@ add_library(pl_daemon STATIC
   input_watch.c
   io_thread.c
   keyring.c
+  public_port.c
   regions.c
   rpc_handlers.c
   rpc_operation.c

@@ -177,6 +177,10 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
         pl_address_format(&banner->front->dax_listener.address, address);
         fprintf(out, "  DAX            %s://%s\n", has_tls(banner) ? "daxs" : "dax", address);
     }
+    if (banner->front->gateway_listening) {
+        pl_address_format(&banner->front->gateway_listener.address, address);
+        fprintf(out, "  gateway        %s://%s\n", has_tls(banner) ? "https" : "http", address);
+    }
     if (banner->admin != NULL) {
         pl_address_format(banner->admin, address);
         fprintf(out, "  metrics        http://%s/metrics\n", address);

@@ -558,6 +558,8 @@ static const char *needs_shared_database(const struct pl_config *config)
         return "--listen";
     if (config->server.dax.host[0] != '\0')
         return "--dax";
+    if (config->server.gateway.host[0] != '\0')
+        return "--gateway";
     return config->engine.regions != NULL ? "--regions" : NULL;
 }
 
@@ -615,7 +617,11 @@ static int read_all(struct pl_config *config, int arg_count, char *const *args, 
     config->engine.account = config->http.account;
     config->cache.accepts_stale = rc == 0 && is_off(config->texts[find(true, pl_str("origin-line"))]);
     if (rc == 0)
-        rc = pl_web_origin_check_list(config->http.origins, why);
+        rc = pl_web_origin_check_list("http-origins", config->http.origins, why);
+    if (rc == 0)
+        rc = pl_web_origin_check_list("gateway-origins", config->server.gateway_origins, why);
+    if (rc == 0)
+        rc = pl_proxies_read(config->server.gateway_proxies, &config->proxies, why);
     return rc != 0 || config->is_cache ? rc : check_combination(config, why);
 }
 

@@ -3,6 +3,7 @@
 #define PL_DAEMON_CONFIG_H
 
 #include "base/settings.h"
+#include "daemon/gateway/address.h"
 #include "daemon/http/http_shared.h"
 #include "daemon/local/local.h"
 #include "daemon/loop/loop.h"
@@ -57,6 +58,7 @@ struct pl_config {
     struct pl_cluster_settings cluster;
     struct pl_server_settings server;
     struct pl_proxy_settings cache;
+    struct pl_proxies proxies; /* of --gateway-proxies */
 
     struct pl_local_mode local; /* zeroes, except in `perilune local` */
     pl_seed_read_fn read_seed;  /* the caller sets it before it runs a server with --seed */

@@ -79,6 +79,22 @@ uint32_t pl_frontend_loop_count(const struct pl_config *config)
     return config->server.io_threads > 0 ? (uint32_t)config->server.io_threads : core_count;
 }
 
+uint32_t pl_frontend_gateway_loop_count(const struct pl_config *config)
+{
+    return config->server.gateway.host[0] == '\0' ? 0 : (pl_frontend_loop_count(config) + 1) / 2;
+}
+
+static uint32_t total_loop_count(const struct pl_config *config)
+{
+    return pl_frontend_loop_count(config) + pl_frontend_gateway_loop_count(config);
+}
+
+static size_t budget_bytes(const struct pl_config *config)
+{
+    return pl_budget_limit_bytes(config->clients.memory_bytes, pl_machine_memory_bytes(),
+                                 total_loop_count(config));
+}
+
 static bool speaks_lines(const struct pl_config *config)
 {
     return config->server.listen.host[0] != '\0';
@@ -212,13 +228,22 @@ static int open_request_metrics(struct pl_frontend *f)
     const struct pl_config *config = f->config;
     struct pl_request_log *log;
 
-    f->requests = pl_request_metrics_new(pl_frontend_loop_count(config), f->logger);
+    f->requests = pl_request_metrics_new(total_loop_count(config), f->logger);
     if (f->requests == NULL)
         return failed(f, "cannot start", PL_ENOMEM, NULL);
     log = pl_request_metrics_log(f->requests);
     log->slow_ms = config->server.slow_ms;
     log->logs_rejected = config->server.logs_rejected != 0;
     return 0;
+}
+
+int pl_frontend_open_gateway(struct pl_frontend *f)
+{
+    struct pl_reason why = { { 0 } };
+    int rc = pl_public_port_open(&f->public_port, f->config, pl_frontend_gateway_loop_count(f->config),
+                                 budget_bytes(f->config), &why);
+
+    return rc == 0 ? 0 : failed(f, "cannot start", rc, &why);
 }
 
 struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
@@ -240,8 +265,7 @@ struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
         .settings = settings,
         .keyring = f->keyring,
         .unsent_bytes_max = 1 << 20,
-        .budget_bytes = pl_budget_limit_bytes(f->config->clients.memory_bytes, pl_machine_memory_bytes(),
-                                              pl_frontend_loop_count(f->config)),
+        .budget_bytes = budget_bytes(f->config),
         .random = pl_random_system(),
         .tls = f->tls->keys,
     };
@@ -267,7 +291,7 @@ static void log_system_calls(const struct pl_frontend *f, unsigned io_uring)
 int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options options)
 {
     const struct pl_config *config = f->config;
-    uint32_t count = pl_frontend_loop_count(config);
+    uint32_t count = total_loop_count(config), private_count = pl_frontend_loop_count(config);
     int rc = open_request_metrics(f);
 
     if (options.node != NULL) { /* the rest is for requests and replies */
@@ -288,6 +312,8 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
     options.loop_count = count;
     f->loop_count = 0;
     while (f->loop_count < count && rc == 0) {
+        if (f->loop_count == private_count)
+            pl_gateway_adapt_loop(f->public_port.gateway, &options);
         options.meter = pl_request_metrics_meter(f->requests, f->loop_count);
         rc = pl_loop_start(&options, &f->loops[f->loop_count]);
         if (rc == 0)
@@ -295,8 +321,8 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
     }
     if (rc == 0)
         log_system_calls(f, options.settings.io_uring);
-    if (config->server.io_threads == 0)
-        f->balance = (struct pl_balance){ .loops = f->loops, .count = f->loop_count };
+    if (rc == 0 && config->server.io_threads == 0)
+        f->balance = (struct pl_balance){ .loops = f->loops, .count = private_count };
     return rc == 0 ? 0 : failed(f, "cannot start an I/O thread", rc, NULL);
 }
 
@@ -306,22 +332,40 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
  * need one.
  */
 enum { DESCRIPTORS_RESERVED = 32 };
+enum { CONNECTIONS_MIN = 8 }; /* an operator must still get in */
+
+#define FEW_FILES_FORMAT                                                                                     \
+    "%u instead of %u: the limit of open files allows no more (ulimit -n, or LimitNOFILE= of the service)"
+
+/* If descriptors are short, the private ports keep a quarter of them, or as many as they want. Returns the gateway's. */
+static uint32_t limit_gateway(struct pl_frontend *f, uint64_t left)
+{
+    uint32_t wanted = (uint32_t)f->config->server.gateway_connections, before = f->gateway_connections_max;
+    uint64_t private_max = f->config->clients.connections_max;
+    uint64_t share = left - (left / 4 < private_max ? left / 4 : private_max);
+
+    f->gateway_listener.connections_max = f->gateway_connections_max =
+        share < wanted ? (uint32_t)share : wanted;
+    if (f->gateway_connections_max < before)
+        pl_log(f->logger, PL_LOG_WARN, "fewer connections than --gateway-connections", FEW_FILES_FORMAT,
+               f->gateway_connections_max, wanted);
+    return f->gateway_connections_max;
+}
 
 void pl_frontend_reserve_descriptors(struct pl_frontend *f, uint64_t more)
 {
-    enum { CONNECTIONS_MIN = 8 }; /* an operator must still get in */
     uint32_t wanted = f->config->clients.connections_max, before = f->connections_max;
     uint64_t left = f->descriptors_left;
 
     if (left > CONNECTIONS_MIN)
         left = left - CONNECTIONS_MIN > more ? left - more : CONNECTIONS_MIN;
+    if (f->public_port.gateway != NULL)
+        left -= limit_gateway(f, left > CONNECTIONS_MIN ? left - CONNECTIONS_MIN : 0);
     f->connections_max = left < wanted ? (uint32_t)left : wanted;
     f->listener.connections_max = f->http_listener.connections_max = f->dax_listener.connections_max =
         f->connections_max;
     if (f->connections_max < before)
-        pl_log(f->logger, PL_LOG_WARN, "fewer connections than --max-connections",
-               "%u instead of %u: the limit of open files allows no more (ulimit -n, or LimitNOFILE= of the "
-               "service)",
+        pl_log(f->logger, PL_LOG_WARN, "fewer connections than --max-connections", FEW_FILES_FORMAT,
                f->connections_max, wanted);
 }
 
@@ -343,6 +387,7 @@ static int limit_connections(struct pl_frontend *f, uint64_t reserved)
     }
     f->descriptors_left = left - reserved;
     f->connections_max = f->config->clients.connections_max;
+    f->gateway_connections_max = (uint32_t)f->config->server.gateway_connections;
     pl_frontend_reserve_descriptors(f, 0);
     return 0;
 }
@@ -350,19 +395,25 @@ static int limit_connections(struct pl_frontend *f, uint64_t reserved)
 static int listen_at(struct pl_frontend *f, struct pl_address address, const struct pl_client_kind *kind,
                      struct pl_listener *listener, bool *listening)
 {
+    uint32_t private_count = pl_frontend_loop_count(f->config);
     struct pl_listener_options options = {
         .uv = f->uv,
         .address = address,
         .kind = kind,
         .loops = f->loops,
-        .loop_count = f->loop_count,
-        .open_loop_count = f->loop_count - (f->balance.count > 1),
+        .loop_count = private_count,
+        .open_loop_count = private_count - (f->balance.count > 1),
         .connections_max = f->connections_max,
         .logger = f->logger,
     };
     struct pl_reason why = { { 0 } };
     int rc;
 
+    if (listener == &f->gateway_listener) {
+        options.loops += private_count;
+        options.loop_count = options.open_loop_count = f->loop_count - private_count;
+        options.connections_max = f->gateway_connections_max;
+    }
     rc = pl_listener_open(listener, &options, &why);
     if (rc != 0)
         return failed(f, "cannot listen", rc, &why);
@@ -382,6 +433,9 @@ int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors)
                        &f->http_listening);
     if (rc == 0 && f->dax != NULL)
         rc = listen_at(f, config->server.dax, &pl_dax_connection_kind, &f->dax_listener, &f->dax_listening);
+    if (rc == 0 && f->public_port.gateway != NULL)
+        rc = listen_at(f, config->server.gateway, &pl_gateway_connection_kind, &f->gateway_listener,
+                       &f->gateway_listening);
     return rc;
 }
 
@@ -393,7 +447,9 @@ void pl_frontend_close_listeners(struct pl_frontend *f)
         pl_listener_close(&f->http_listener, NULL);
     if (f->dax_listening)
         pl_listener_close(&f->dax_listener, NULL);
-    f->listening = f->http_listening = f->dax_listening = false;
+    if (f->gateway_listening)
+        pl_listener_close(&f->gateway_listener, NULL);
+    f->listening = f->http_listening = f->dax_listening = f->gateway_listening = false;
 }
 
 static void tick_balance(uv_timer_t *timer)

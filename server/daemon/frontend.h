@@ -8,6 +8,7 @@
 #include "daemon/loop/balance.h"
 #include "daemon/loop/client_tls.h"
 #include "daemon/loop/listener.h"
+#include "daemon/public_port.h"
 
 /**
  * What a server and a cache have in common: the I/O threads, the listeners, their keys and limits, and the signals. Only the
@@ -29,14 +30,15 @@ struct pl_frontend {
         keys_watch; /* the owner polls them. Without --watch-secrets they have no files */
     struct pl_request_metrics *requests;
     _Atomic(enum pl_log_level) log_level;
-    struct pl_loop **loops;
-    uint32_t loop_count;
+    struct pl_loop **loops; /* those of the private ports, and then the gateway's */
+    uint32_t loop_count;    /* of both kinds */
+    struct pl_public_port public_port;
     struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
     uv_timer_t balance_soon;   /* while it runs, pl_frontend_tick() leaves the balance to it */
-    struct pl_listener listener, http_listener, dax_listener;
-    bool listening, http_listening, dax_listening;
+    struct pl_listener listener, http_listener, dax_listener, gateway_listener;
+    bool listening, http_listening, dax_listening, gateway_listening;
     struct pl_dax_shared *dax; /* NULL: --dax is off */
-    uint32_t connections_max;
+    uint32_t connections_max, gateway_connections_max;
     uint64_t descriptors_left; /* for connections, when it began to listen */
     struct pl_http_options http;
 };
@@ -48,6 +50,8 @@ void pl_frontend_share_log_level(struct pl_frontend *f, struct pl_logger *logger
 
 /** By default one for each core. The last of them is the reserve of daemon/loop/balance.h. */
 uint32_t pl_frontend_loop_count(const struct pl_config *config);
+/** Half as many more for the gateway, or 0 if it is off. */
+uint32_t pl_frontend_gateway_loop_count(const struct pl_config *config);
 
 void pl_frontend_open_handles(struct pl_frontend *f, uv_loop_t *uv);
 void pl_frontend_close_handles(struct pl_frontend *f);
@@ -67,6 +71,9 @@ void pl_frontend_reload_keys(struct pl_frontend *f);
 bool pl_frontend_has_keys(const struct pl_frontend *f);
 /** Good until the next reload. */
 const struct pl_access_keys *pl_frontend_keys(const struct pl_frontend *f);
+
+/** Before the loops start. The owner closes `public_port.gateway`, after its node. */
+int pl_frontend_open_gateway(struct pl_frontend *f);
 
 /** The caller adds what stands behind the loops: a node or a backend. */
 struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f);

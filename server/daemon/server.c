@@ -108,6 +108,8 @@ static void refuse_clients(void *state)
     pl_listener_refuse_waiting(&server->front.listener, &why);
     if (server->front.http_listening)
         pl_listener_refuse_waiting(&server->front.http_listener, &why);
+    if (server->front.gateway_listening)
+        pl_listener_refuse_waiting(&server->front.gateway_listener, &why);
 }
 
 static void wake_for_cluster(void *state)
@@ -178,7 +180,7 @@ static int open_node(struct server *server)
     struct pl_reason why = { { 0 } };
     struct pl_node_options options = {
         .settings = config->engine,
-        .reader_count = pl_frontend_loop_count(config) + 5,
+        .reader_count = pl_frontend_loop_count(config) + pl_frontend_gateway_loop_count(config) + 5,
         .threads = true,
         .clock = pl_clock_system(),
         .clock_settle_ms = config->server.clock_settle_ms,
@@ -187,6 +189,7 @@ static int open_node(struct server *server)
     };
     int rc;
 
+    pl_public_port_follow_reloads(&server->front.public_port, &options);
     if (server->cluster != NULL) {
         options.settings.index_wait_ms = &config->server.index_wait_ms;
         options.cluster = pl_cluster_node(server->cluster);
@@ -218,6 +221,7 @@ static int open_forwarding(struct server *server)
         .role = pl_node_role(server->node),
         .self = pl_node_facts(server->node)->node,
         .loop_count = pl_frontend_loop_count(server->config),
+        .gateway_loop_count = pl_frontend_gateway_loop_count(server->config),
         .has_reserve = server->config->server.io_threads == 0 && pl_frontend_loop_count(server->config) > 1,
         .dial = dial,
         .state = server->cluster,
@@ -422,6 +426,7 @@ static void show_at_admin_port(struct server *server)
         .cluster = server->cluster,
         .loops = server->front.loops,
         .loop_count = server->front.loop_count,
+        .gateway = server->front.public_port.gateway,
         .requests = server->front.requests,
         .certificate_expiry =
             server->front.tls->keys != NULL ? pl_tls_keys_expiry(server->front.tls->keys) : 0,
@@ -444,6 +449,8 @@ static void told_to_reload(uv_signal_t *handle, int number)
     (void)number;
     reload_certificate(server);
     reload_keys(server);
+    if (server->cluster != NULL || server->config->engine.scripts == NULL) /* otherwise with the modules */
+        pl_public_port_reload(&server->front.public_port, &server->logger);
     if (server->cluster != NULL) {
         pl_cluster_warn_of_changed_secret(server->cluster);
         pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
@@ -590,6 +597,7 @@ static void watched(uv_timer_t *timer)
         reload_certificate(server);
     if (pl_file_watch_poll(&server->front.keys_watch, uv_now(&server->uv)))
         reload_keys(server);
+    pl_public_port_tick(&server->front.public_port, server->config, server->node, &server->logger);
     pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);
     look_after_replica(server);
@@ -659,6 +667,8 @@ static int start(struct server *server, FILE *out)
     if (rc == 0)
         rc = pl_frontend_load_keys(&server->front);
     if (rc == 0)
+        rc = pl_frontend_open_gateway(&server->front);
+    if (rc == 0)
         rc = watch_scripts(server);
     if (rc == 0)
         rc = read_regions(server);
@@ -711,6 +721,7 @@ static void close_all(struct server *server)
     else
         pl_node_close(server->node);
     pl_cluster_close(server->cluster);
+    pl_gateway_close(server->front.public_port.gateway);
 }
 
 /* The server may have started only in part: close what is open, including the handles on the loop. */
@@ -866,6 +877,7 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
         keep_port(&current->server.listen, &server.front.listener);
         keep_port(&current->server.http, &server.front.http_listener);
         keep_port(&current->server.dax, &server.front.dax_listener);
+        keep_port(&current->server.gateway, &server.front.gateway_listener);
     }
 }
 

@@ -116,6 +116,9 @@ struct pl_node_options {
     uint64_t clock_settle_ms; /* see base/trusted_clock.h; 0: `clock` is believed */
     struct pl_random random;
     const struct pl_disk *disk; /* NULL: the machine's own. Copied */
+    /** Reads what belongs with the modules, on the thread of a reload that has loaded them. Its failure is the reload's. May be NULL. */
+    int (*reload_more)(void *state, struct pl_reason *why);
+    void *reload_state;
     const struct pl_logger *logger;
     const struct pl_logger
         *script_logger; /* for what the tables' functions log and fail for; NULL: `logger` */

@@ -196,10 +196,12 @@ static void run_reload(struct pl_attachment_job *job)
     if (rc == 0)
         rc = reload->only_checks ? begin_check(reload)
                                  : pl_node_read_script_settings(node, pl_operation_why(&reload->op));
+    if (rc == 0 && reload->host != NULL)
+        rc = pl_scripts_load(&reload->scripts, reload->host, pl_operation_why(&reload->op));
+    if (rc == 0 && !reload->only_checks && node->options.reload_more != NULL)
+        rc = node->options.reload_more(node->options.reload_state, pl_operation_why(&reload->op));
     if (rc == 0 && reload->host == NULL)
         rc = PL_ENOTLEADER; /* the leader checks them */
-    if (rc == 0)
-        rc = pl_scripts_load(&reload->scripts, reload->host, pl_operation_why(&reload->op));
     if (rc == 0) {
         wait_for_election(reload->host->replica);
         pl_driver_run(reload->host->replica->driver, &reload->switching);

@@ -1,4 +1,4 @@
 add_library(pl_daemon_admin STATIC
   pages.c
   port.c)
-target_link_libraries(pl_daemon_admin PUBLIC pl_daemon_http pl_daemon_cache pl_daemon_membership)
+target_link_libraries(pl_daemon_admin PUBLIC pl_daemon_gateway pl_daemon_cache pl_daemon_membership)

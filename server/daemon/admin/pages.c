@@ -4,6 +4,7 @@
 #include "base/machine.h"
 #include "base/prometheus.h"
 #include "daemon/cache/cache.h"
+#include "daemon/gateway/gateway.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/loop/tally_report.h"
 #include "daemon/membership/cluster.h"
@@ -181,6 +182,8 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
         connections += pl_loop_connection_count(subject->loops[i]);
     write_single(out, "perilune_connections", "gauge", "Open connections of clients.", (double)connections);
     write_client_memory(subject, out);
+    if (subject->gateway != NULL)
+        pl_gateway_write_metrics(subject->gateway, out);
     if (subject->certificate_expiry != 0)
         write_single(out, "perilune_tls_expiry_timestamp_seconds", "gauge",
                      "When the certificate of the client ports expires.",

@@ -6,6 +6,7 @@
 
 struct pl_cache;
 struct pl_cluster;
+struct pl_gateway;
 
 /** What the admin port reports on. Zeroes: the server is starting or stopping. */
 struct pl_admin_subject {
@@ -14,6 +15,7 @@ struct pl_admin_subject {
     struct pl_cache *cache;       /* of `perilune cache`, which has no node */
     struct pl_loop *const *loops; /* at least one */
     uint32_t loop_count;
+    const struct pl_gateway *gateway; /* may be NULL */
     struct pl_request_metrics *requests;
     int64_t certificate_expiry; /* in seconds since 1970; 0: no TLS */
 };

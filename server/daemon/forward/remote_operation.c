@@ -26,7 +26,8 @@ int pl_remote_operation_prepare(struct pl_forward *forward, struct pl_role *role
     pl_buf_clear(bytes);
     forward->kind = pl_forward_kind_of(op);
     forward->may_wait = pl_call_wait_ms(op) > 0 && forward->client != NULL;
-    forward->is_unwanted = op->name == PL_OP_REPLAY_DEAD_LETTERS ? op->is_abandoned : NULL;
+    forward->is_unwanted =
+        forward->may_wait || op->name == PL_OP_REPLAY_DEAD_LETTERS ? op->is_abandoned : NULL;
     forward->is_eventual = !pl_rpc_client_needs_leader(op);
     if (forward->is_eventual && !pl_role_has_watermark(role))
         write_first_read(forward, role, op, bytes);

@@ -13,6 +13,7 @@ add_library(pl_daemon_http STATIC
   http_connection.c
   http_metrics.c
   http_shared.c
+  json_call.c
   local_endpoint.c
   procedure_endpoint.c
   web_origin.c)

@@ -68,28 +68,6 @@ static void answer_with(struct pl_exchange *x, unsigned status, const char *cont
 
 /* --- files --- */
 
-static const char *content_type_of(const char *path)
-{
-    static const char *const types[][2] = { { ".html", "text/html; charset=utf-8" },
-                                            { ".js", "text/javascript; charset=utf-8" },
-                                            { ".css", "text/css; charset=utf-8" },
-                                            { ".svg", "image/svg+xml" } };
-    const char *ending = strrchr(path, '.');
-
-    for (size_t i = 0; ending != NULL && i < sizeof types / sizeof types[0]; i++)
-        if (strcmp(ending, types[i][0]) == 0)
-            return types[i][1];
-    return PLAIN;
-}
-
-static bool has_copy(const struct pl_http_head *head, const char *tag)
-{
-    for (uint16_t i = 0; i < head->field_count; i++)
-        if (pl_http_word_equal(pl_http_text(head, head->fields[i].name), pl_str("if-none-match")))
-            return pl_bytes_equal(pl_http_text(head, head->fields[i].value), pl_str(tag));
-    return false;
-}
-
 /* The browser asks each time whether its copy is current, so it never mixes the files of two releases. */
 static void serve_file(struct pl_exchange *x, struct pl_bytes path)
 {
@@ -106,13 +84,13 @@ static void serve_file(struct pl_exchange *x, struct pl_bytes path)
     bytes = pl_bytes(file->begin, (size_t)((uintptr_t)file->end - (uintptr_t)file->begin));
     snprintf(tag, sizeof tag, "W/\"%016" PRIx64 "\"", (uint64_t)XXH3_64bits(bytes.data, bytes.len));
     pl_buf_append_format(&x->more, "Cache-Control: no-cache\r\nETag: %s\r\n", tag);
-    if (!has_copy(&x->head, tag)) {
-        answer(x, 200, content_type_of(file->path), bytes);
+    if (!pl_http_lists(&x->head, "if-none-match", tag)) {
+        answer(x, 200, pl_http_file_type(file->path, PLAIN), bytes);
         return;
     }
     x->head_only = true;
     x->accepts = PL_ENCODING_IDENTITY;
-    answer(x, 304, content_type_of(file->path), bytes);
+    answer(x, 304, pl_http_file_type(file->path, PLAIN), bytes);
 }
 
 /* --- who may use it --- */

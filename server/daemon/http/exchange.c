@@ -72,6 +72,17 @@ void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exch
     shared->spare_count++;
 }
 
+/* The head is a view of the connection's input, unless it had to wait for its body. */
+int pl_exchange_keep_head(struct pl_exchange *exchange)
+{
+    if (exchange->head_text.len == 0)
+        pl_buf_append_bytes(&exchange->head_text, exchange->head.text);
+    if (pl_buf_status(&exchange->head_text) != 0)
+        return PL_ENOMEM;
+    exchange->head.text = pl_buf_view(&exchange->head_text);
+    return 0;
+}
+
 bool pl_exchange_verify(struct pl_exchange *exchange, struct pl_sigv4_refusal *refusal)
 {
     struct pl_client *client = exchange->client;

@@ -50,6 +50,9 @@ void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exch
 
 void pl_exchange_free(struct pl_exchange *exchange);
 
+/** Make `head` good until the answer. PL_ENOMEM. */
+[[nodiscard]] int pl_exchange_keep_head(struct pl_exchange *exchange);
+
 /** Check the request's signature, and leave its key in `call.dynamo.access`. False: `refusal` says why, and a wrong key is logged. */
 bool pl_exchange_verify(struct pl_exchange *exchange, struct pl_sigv4_refusal *refusal);
 

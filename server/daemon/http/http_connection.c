@@ -66,8 +66,7 @@ static void name_limits(struct pl_http_connection *c, unsigned status, struct pl
         pl_buf_clear(fields);
 }
 
-/* These bytes are no request, so the beginning of the next one is not known. Reply, and close. */
-static void refuse(struct pl_http_connection *c, unsigned status)
+static void write_refusal(struct pl_http_connection *c, unsigned status)
 {
     char id[PL_HTTP_REQUEST_ID_LEN];
     struct pl_http_reply reply = { .status = status, .date = pl_http_shared_date(shared(c)) };
@@ -80,6 +79,17 @@ static void refuse(struct pl_http_connection *c, unsigned status)
     reply.more = pl_buf_view(&more);
     pl_http_write_head(out(c), &reply);
     pl_buf_deinit(&more);
+}
+
+/* These bytes are no request, so the beginning of the next one is not known. Reply, and close. */
+static void refuse(struct pl_http_connection *c, unsigned status)
+{
+    const struct pl_http_service *service = shared(c)->options->service;
+
+    if (service != NULL)
+        service->refuse(&c->client, c->exchange != NULL ? &c->exchange->head : NULL, status);
+    else
+        write_refusal(c, status);
     drop_gathered(&c->client); /* which also forgets the ID */
     pl_client_finish(&c->client);
 }
@@ -104,16 +114,22 @@ static bool pack(struct pl_http_connection *c, struct pl_exchange *x)
 }
 
 /* No documentation says which bytes the checksum of a packed body covers, and clients disagree. So it is left out. */
-static void send_reply(struct pl_http_connection *c, struct pl_exchange *x)
+static void reply_as_dynamo(struct pl_http_connection *c, struct pl_exchange *x)
 {
-    x->reply.date = pl_http_shared_date(shared(c));
     x->reply.request_id = pl_bytes(x->request_id, sizeof x->request_id);
-    x->reply.more = pl_buf_view(&x->more);
-    x->reply.keep_alive = x->keep_alive && !c->client.ending;
     if (!pack(c, x)) {
         x->reply.has_crc32 = true;
         x->reply.crc32 = pl_encoding_crc32(x->answer);
     }
+}
+
+static void send_reply(struct pl_http_connection *c, struct pl_exchange *x)
+{
+    x->reply.date = pl_http_shared_date(shared(c));
+    x->reply.more = pl_buf_view(&x->more);
+    x->reply.keep_alive = x->keep_alive && !c->client.ending;
+    if (shared(c)->options->service == NULL)
+        reply_as_dynamo(c, x);
     x->reply.body_len = x->answer.len;
     pl_http_write_head(out(c), &x->reply);
     if (!x->head_only)
@@ -194,23 +210,14 @@ static void refuse_page(struct pl_http_connection *c, struct pl_exchange *x)
     x->answered(x);
 }
 
-/* The request is complete. From now on the exchange has to be answered. */
-static void serve(struct pl_http_connection *c, struct pl_exchange *x)
+static void serve_as_dynamo(struct pl_http_connection *c, struct pl_exchange *x)
 {
     struct pl_bytes body;
     unsigned status;
 
     pl_http_shared_write_request_id(shared(c), x->request_id);
     c->client.request_id = pl_bytes(x->request_id, sizeof x->request_id);
-    c->running = true;
-    c->began_ms = 0;
-    pl_client_hold(&c->client);
-    x->keep_alive = x->head.keep_alive;
-    x->head_only = x->head.method == PL_HTTP_HEAD;
     x->accepts = pl_encoding_choose(pl_http_value(&x->head, PL_HTTP_ACCEPT_ENCODING));
-    c->client.gathered_bytes = 0;
-    c->client.running_bytes = x->body.len;
-    pl_budget_note_request(&c->client.loop->budget, c->client.running_bytes);
     if (is_from_foreign_page(c, &x->head) && !pl_console_is_for(x)) { /* it has stricter rules */
         refuse_page(c, x);
         return;
@@ -224,15 +231,32 @@ static void serve(struct pl_http_connection *c, struct pl_exchange *x)
     pl_endpoint_refuse(x, status);
 }
 
+/* The request is complete. From now on the exchange has to be answered. */
+static void serve(struct pl_http_connection *c, struct pl_exchange *x)
+{
+    const struct pl_http_service *service = shared(c)->options->service;
+
+    c->running = true;
+    c->began_ms = 0;
+    pl_client_hold(&c->client);
+    x->keep_alive = x->head.keep_alive;
+    x->head_only = x->head.method == PL_HTTP_HEAD;
+    c->client.gathered_bytes = 0;
+    c->client.running_bytes = x->body.len;
+    pl_budget_note_request(&c->client.loop->budget, c->client.running_bytes);
+    if (service != NULL)
+        service->serve(x);
+    else
+        serve_as_dynamo(c, x);
+}
+
 /* --- receiving --- */
 
 /* Keep the head, because its body is still to come. */
 static unsigned wait_for_body(struct pl_http_connection *c, struct pl_exchange *x)
 {
-    pl_buf_append_bytes(&x->head_text, x->head.text);
-    if (pl_buf_status(&x->head_text) != 0)
+    if (pl_exchange_keep_head(x) != 0)
         return 503;
-    x->head.text = pl_buf_view(&x->head_text);
     c->client.gathered_bytes = x->head_text.len;
     c->began_ms = now_ms(c);
     if (x->head.chunked)
@@ -361,7 +385,7 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
     uint64_t start_ns = 0; /* measured from the second request on: usually there is only one */
     size_t used = 0;
 
-    while (used < in.len && !client->ignores_input) {
+    while (used < in.len && !client->ignores_input && !c->is_lent) {
         size_t len = receive(c, pl_bytes(in.data + used, in.len - used));
 
         if (len == 0)

@@ -24,10 +24,11 @@ struct pl_exchange;
  */
 struct pl_http_connection {
     struct pl_client client;
-    struct pl_http_scan scan;     /* of the head that is being received */
-    bool skipped;                 /* an empty line before the head */
-    bool running;                 /* `exchange` is being served */
-    uint64_t began_ms;            /* when the first byte of the head came, or its last; 0: none has come */
+    struct pl_http_scan scan; /* of the head that is being received */
+    bool skipped;             /* an empty line before the head */
+    bool running;             /* `exchange` is being served */
+    bool is_lent;             /* to a service that goes on after its reply. No request is read meanwhile */
+    uint64_t began_ms;        /* when the first byte of the head came, or its last; 0: none has come */
     struct pl_exchange *exchange; /* its head was read, and it is not answered yet */
 };
 

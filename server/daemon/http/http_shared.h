@@ -13,13 +13,25 @@ struct pl_http_settings {
 
 enum pl_console_setting { PL_CONSOLE_AUTO, PL_CONSOLE_ON, PL_CONSOLE_OFF };
 
+struct pl_client;
+struct pl_exchange;
+
+/** What answers a port's requests instead of endpoint.h. Its replies are not packed, and have none of DynamoDB's fields. */
+struct pl_http_service {
+    /** As pl_endpoint_serve(), with the exchange's `body` as it came. */
+    void (*serve)(struct pl_exchange *exchange);
+    /** Write a whole reply, after which the connection is closed. `head` is NULL if it could not be read. */
+    void (*refuse)(struct pl_client *client, const struct pl_http_head *head, unsigned status);
+};
+
 /** The options of HTTP, the same for every loop. */
 struct pl_http_options {
     size_t body_bytes_max;    /* as sent, and as unpacked: a longer one is refused with 413 */
     uint64_t head_timeout_ms; /* from a request's first byte to the end of its head; 0: no limit */
     uint32_t body_rate_min; /* average bytes a second; checked once a body has taken as long as a head may */
     struct pl_http_settings settings;
-    struct pl_bytes region; /* in ARNs */
+    struct pl_bytes region;                /* in ARNs */
+    const struct pl_http_service *service; /* may be NULL */
     bool has_console;
     unsigned console_eval; /* enum pl_eval_setting, for the console's lines */
     struct pl_clock clock;

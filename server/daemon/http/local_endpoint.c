@@ -84,19 +84,10 @@ static void worked(struct pl_attachment_job *base)
     free(job);
 }
 
-/* The head is a view of the connection's input, unless it had to wait for its body. */
-static int keep_head(struct pl_exchange *x)
-{
-    if (x->head_text.len == 0)
-        pl_buf_append_bytes(&x->head_text, x->head.text);
-    x->head.text = pl_buf_view(&x->head_text);
-    return pl_buf_status(&x->head_text);
-}
-
 static void start_job(struct pl_exchange *x, struct pl_bytes pair, bool is_reset, struct pl_bytes body)
 {
     struct job *job = malloc(sizeof *job + pair.len);
-    int rc = job == NULL ? PL_ENOMEM : keep_head(x);
+    int rc = job == NULL ? PL_ENOMEM : pl_exchange_keep_head(x);
 
     if (rc == 0) {
         *job = (struct job){ .job = { .body = work, .done = worked },
@@ -324,7 +315,7 @@ static int settle(struct pl_exchange *x, struct pl_bytes body, struct pl_reason 
     int rc = pl_controls_read_settle(body, &options, why);
 
     if (rc == 0)
-        rc = keep_head(x);
+        rc = pl_exchange_keep_head(x);
     if (rc != 0 || !pl_local_endpoint_route(x, body))
         return rc;
     return start_wait((struct wait){ .exchange = x,
@@ -339,7 +330,7 @@ static int advance(struct pl_exchange *x, struct pl_bytes body, struct pl_reason
     int rc = pl_controls_read_advance(body, &options, why);
 
     if (rc == 0)
-        rc = keep_head(x);
+        rc = pl_exchange_keep_head(x);
     if (rc != 0 || !pl_local_endpoint_route(x, body))
         return rc;
     return start_wait(

@@ -76,16 +76,16 @@ static bool is_null(struct pl_bytes text)
     return pl_bytes_equal(text, pl_str("null"));
 }
 
-int pl_web_origin_check_list(const char *list, struct pl_reason *why)
+int pl_web_origin_check_list(const char *setting, const char *list, struct pl_reason *why)
 {
     for (unsigned number = 1; list != NULL; number++) {
         struct pl_bytes element = take_element(&list);
         struct origin origin;
 
         if (!is_any(element) && !is_null(element) && !parse(element, &origin))
-            return pl_reason_set(
-                why, PL_ECONFIG,
-                "http-origins: element %u is not *, null, or SCHEME://HOST[:PORT] without a path", number);
+            return pl_reason_set(why, PL_ECONFIG,
+                                 "%s: element %u is not *, null, or SCHEME://HOST[:PORT] without a path",
+                                 setting, number);
     }
     return 0;
 }

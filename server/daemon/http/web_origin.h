@@ -5,14 +5,14 @@
 #include "base/error.h"
 
 /**
- * Which web pages may use a port that has no access keys. A browser reaches loopback for any page, and names that page in
+ * Which web pages may use a port that asks for no access key. A browser reaches loopback for any page, and names that page in
  * the Origin field. The name is never resolved, because its owner can point it at this machine.
  *
- * A `list` is the value of --http-origins, or NULL: origins separated by commas, of which `*` matches all.
+ * A `list` is the value of --http-origins or --gateway-origins, or NULL: origins separated by commas, of which `*` matches all.
  */
 
 /** PL_ECONFIG: an element is not `*`, `null` or SCHEME://HOST[:PORT]. */
-int pl_web_origin_check_list(const char *list, struct pl_reason *why);
+int pl_web_origin_check_list(const char *setting, const char *list, struct pl_reason *why);
 
 /** Is `origin` on loopback, or in the list? */
 bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list);

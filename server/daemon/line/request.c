@@ -294,6 +294,8 @@ static inline enum pl_forward_form form_of(struct pl_request *request)
 /* A replay can take hours, so it also ends if its client has only closed its end, or has left another node. */
 static const atomic_bool *abandonment_of(const struct pl_request *request)
 {
+    if (request->is_attempt)
+        return &request->is_cancelled;
     if (request->op.name != PL_OP_REPLAY_DEAD_LETTERS)
         return &request->link->closing;
     return request->is_from_node
@@ -557,7 +559,7 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     if (request->line.verb->kind == PL_VERB_OPERATION && forward->kind != PL_FORWARD_READ)
         forward->keys = pl_request_keys(request->loop, &request->op);
     forward->may_wait = request->is_attempt;
-    if (request->op.name == PL_OP_REPLAY_DEAD_LETTERS)
+    if (request->is_attempt || request->op.name == PL_OP_REPLAY_DEAD_LETTERS)
         forward->is_unwanted = abandonment_of(request);
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
     if (request->is_attempt) {

@@ -70,7 +70,9 @@ struct pl_request {
     bool is_untimed;   /* such a call whose working time is not known */
     bool is_given_up;  /* such a call has ended because its client has left */
     bool kept;         /* the line is a copy */
-    struct pl_request *next_counting; /* in the loop's list of COUNTs */
+    struct pl_waiting_call *waiting_call; /* of a call with WAIT, while it is under way */
+    atomic_bool is_cancelled;             /* of its attempt: it must end its wait */
+    struct pl_request *next_counting;     /* in the loop's list of COUNTs */
     struct pl_buf
         text; /* COUNT: the line, which is read again for each page. EVAL, an attempt: as it is forwarded */
     /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES,

@@ -47,8 +47,7 @@ enum {
     ARENA_BYTES = 1920,
     /* The calls' share of the loop's memory budget. From 50% on they would slow down other clients (budget.h). */
     BUDGET_PERCENT = 40,
-    /* Above this share, a new call counts towards --max-in-flight for its first PARKED_AFTER_MS. */
-    PACED_PERCENT = BUDGET_PERCENT / 2,
+    /* Above half of that share, a new call counts towards --max-in-flight for its first PARKED_AFTER_MS. */
     PARKED_AFTER_MS = 500,
     /* The first attempts may be sent back to find a better group. daemon/forward/key_predictor.h needs two replies. */
     REDIRECTED_ATTEMPTS_MAX = 2,
@@ -56,7 +55,7 @@ enum {
     UNSURE_ATTEMPTS_MAX = 3,
 };
 
-struct waiting_call {
+struct pl_waiting_call {
     struct pl_list link; /* in the loop's `waiting_calls` */
     struct pl_client *client;
     struct pl_request *request; /* the client's, which gets the reply */
@@ -70,9 +69,19 @@ struct waiting_call {
     bool counts_as_parked; /* it is among the client's `parked_calls` */
 };
 
+size_t pl_waiting_call_bytes(size_t line_len)
+{
+    return CALL_BYTES + LINE_COPIES * line_len;
+}
+
+size_t pl_waiting_calls_bytes_max(size_t budget_bytes)
+{
+    return budget_bytes != 0 ? budget_bytes / 100 * BUDGET_PERCENT : SIZE_MAX;
+}
+
 static size_t bytes_of(const struct pl_request *request)
 {
-    return CALL_BYTES + LINE_COPIES * request->line.text.len;
+    return pl_waiting_call_bytes(request->line.text.len);
 }
 
 static void count_memory(struct pl_loop *loop, size_t bytes)
@@ -81,7 +90,7 @@ static void count_memory(struct pl_loop *loop, size_t bytes)
                     (size_t[PL_BUDGET_PART_TOTAL]){ [PL_BUDGET_RUNNING] = bytes });
 }
 
-static void free_call(struct waiting_call *call)
+static void free_call(struct pl_waiting_call *call)
 {
     struct pl_request *request = call->request;
     uint64_t waited_ns = uv_hrtime() - call->began_ns;
@@ -91,6 +100,7 @@ static void free_call(struct waiting_call *call)
     count_memory(request->loop, request->loop->waiting_share.total_bytes - bytes_of(request));
     call->client->waiting_calls--;
     call->client->parked_calls -= call->counts_as_parked;
+    request->waiting_call = NULL;
     pl_list_remove(&call->link);
     free(call);
 }
@@ -133,7 +143,7 @@ static uint64_t take_working_ns(struct pl_buf *reply)
 }
 
 /* An origin, or a leader of an older release, reports no time. An attempt that has none left cannot be parked. */
-static void add_working_time(struct waiting_call *call)
+static void add_working_time(struct pl_waiting_call *call)
 {
     const struct pl_request *attempt = call->attempt;
 
@@ -145,7 +155,7 @@ static void add_working_time(struct waiting_call *call)
 /* --- the end of an attempt --- */
 
 /* It is a failure only if the server has ended the connection. */
-static bool end_without_client(const struct waiting_call *call)
+static bool end_without_client(const struct pl_waiting_call *call)
 {
     struct pl_request *request = call->request;
 
@@ -164,18 +174,18 @@ static bool proves_token_unused(int rc)
 }
 
 /* The client must not take an error as proof that nothing was written. */
-static bool is_in_doubt(const struct waiting_call *call)
+static bool is_in_doubt(const struct pl_waiting_call *call)
 {
     return call->unsure_attempts > 0 && !call->is_live;
 }
 
 /* A client that sends deadlines must learn of each attempt that may still commit, so it repeats the call itself. */
-static bool may_repeat(const struct waiting_call *call)
+static bool may_repeat(const struct pl_waiting_call *call)
 {
     return call->is_live || (call->has_token && !call->has_deadline);
 }
 
-static bool pass_reply(struct waiting_call *call)
+static bool pass_reply(struct pl_waiting_call *call)
 {
     struct pl_request *request = call->request;
 
@@ -189,7 +199,7 @@ static bool pass_reply(struct waiting_call *call)
 }
 
 /* Returns true if the attempt's outcome gives the request its reply, and false if another attempt must follow. */
-static bool take_outcome(struct waiting_call *call)
+static bool take_outcome(struct pl_waiting_call *call)
 {
     int rc = call->attempt->op.reply.rc;
 
@@ -212,7 +222,7 @@ static bool take_outcome(struct waiting_call *call)
 }
 
 /* Returns as take_outcome(). */
-static bool end_attempt(struct waiting_call *call)
+static bool end_attempt(struct pl_waiting_call *call)
 {
     bool has_reply = take_outcome(call);
 
@@ -222,9 +232,9 @@ static bool end_attempt(struct waiting_call *call)
     return has_reply;
 }
 
-static bool run(struct waiting_call *call);
+static bool run(struct pl_waiting_call *call);
 
-static void attempt_ended(struct waiting_call *call)
+static void attempt_ended(struct pl_waiting_call *call)
 {
     struct pl_request *request = call->request;
 
@@ -239,7 +249,7 @@ static void attempt_ended(struct waiting_call *call)
 static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason *why)
 {
     struct pl_request *attempt = pl_container_of(forward, struct pl_request, forward);
-    struct waiting_call *call = attempt->owner;
+    struct pl_waiting_call *call = attempt->owner;
 
     if (rc == 0 && !attempt->is_rpc)
         call->working_ns += take_working_ns(&attempt->reply);
@@ -253,7 +263,7 @@ static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason
 
 /* --- the beginning of an attempt --- */
 
-static uint32_t time_left_ms(const struct waiting_call *call)
+static uint32_t time_left_ms(const struct pl_waiting_call *call)
 {
     uint64_t now_ns = uv_hrtime();
 
@@ -287,7 +297,7 @@ static void came_back(struct pl_request *attempt)
 }
 
 /* True: the attempt has its reply. */
-static bool begin_attempt(struct waiting_call *call)
+static bool begin_attempt(struct pl_waiting_call *call)
 {
     struct pl_request *request = call->request, *attempt = call->attempt;
 
@@ -312,7 +322,7 @@ static bool begin_attempt(struct waiting_call *call)
 }
 
 /* True: the request has its reply. */
-static bool run(struct waiting_call *call)
+static bool run(struct pl_waiting_call *call)
 {
     const struct pl_auth *auth = call->request->authenticated;
 
@@ -331,23 +341,23 @@ static bool run(struct waiting_call *call)
 /* --- the interface --- */
 
 /* The request keeps only its line, because each attempt parses that again. NULL: no memory. */
-static struct waiting_call *new_call(struct pl_request *request)
+static struct pl_waiting_call *new_call(struct pl_request *request)
 {
     uint32_t wait_ms = pl_call_wait_ms(&request->op);
     uint64_t now_ns = uv_hrtime();
-    struct waiting_call *call;
+    struct pl_waiting_call *call;
 
     pl_buf_append_bytes(&request->text, request->line.text);
     call = pl_buf_status(&request->text) == 0 ? malloc(sizeof *call) : NULL;
     if (call == NULL)
         return NULL;
-    *call = (struct waiting_call){ .client = pl_container_of(request->link, struct pl_client, link),
-                                   .request = request,
-                                   .began_ns = now_ns,
-                                   .deadline_ns = now_ns + (uint64_t)wait_ms * PL_MS_NS,
-                                   .is_live = pl_call_is_live(&request->op),
-                                   .has_token = request->op.asked.token.data != NULL,
-                                   .has_deadline = request->line.deadline_len > 0 };
+    *call = (struct pl_waiting_call){ .client = pl_container_of(request->link, struct pl_client, link),
+                                      .request = request,
+                                      .began_ns = now_ns,
+                                      .deadline_ns = now_ns + (uint64_t)wait_ms * PL_MS_NS,
+                                      .is_live = pl_call_is_live(&request->op),
+                                      .has_token = request->op.asked.token.data != NULL,
+                                      .has_deadline = request->line.deadline_len > 0 };
     call->procedure = request->op.asked.procedure;
     call->procedure.data = request->text.data + (call->procedure.data - request->line.text.data);
     (void)pl_line_read(pl_buf_view(&request->text), &request->line, NULL);
@@ -355,15 +365,11 @@ static struct waiting_call *new_call(struct pl_request *request)
     pl_operation_init(&request->op, PL_OP_CALL);
     request->op.asked.call.wait_ms = wait_ms;
     request->waits = true;
+    request->waiting_call = call;
     return call;
 }
 
-static bool exceeds_budget(const struct pl_loop *loop, size_t bytes, unsigned percent)
-{
-    return loop->budget.limit_bytes != 0 && bytes > loop->budget.limit_bytes / 100 * percent;
-}
-
-static void count_as_parked(struct waiting_call *call)
+static void count_as_parked(struct pl_waiting_call *call)
 {
     call->counts_as_parked = true;
     call->client->parked_calls++;
@@ -373,9 +379,10 @@ bool pl_waiting_call_run(struct pl_request *request)
 {
     struct pl_loop *loop = request->loop;
     size_t bytes = loop->waiting_share.total_bytes + bytes_of(request);
-    struct waiting_call *call;
+    size_t bytes_max = pl_waiting_calls_bytes_max(loop->budget.limit_bytes);
+    struct pl_waiting_call *call;
 
-    if (exceeds_budget(loop, bytes, BUDGET_PERCENT))
+    if (bytes > bytes_max)
         return pl_request_end(
             request,
             pl_operation_refuse(&request->op, PL_EOVERLOAD,
@@ -386,7 +393,7 @@ bool pl_waiting_call_run(struct pl_request *request)
         return pl_request_end(request, PL_ENOMEM);
     count_memory(loop, bytes);
     call->client->waiting_calls++;
-    if (!exceeds_budget(loop, bytes, PACED_PERCENT))
+    if (bytes <= bytes_max / 2)
         count_as_parked(call);
     pl_list_append(&loop->waiting_calls, &call->link);
     if (call->client->has_left) {
@@ -405,13 +412,26 @@ static void withdraw_forwarded(struct pl_loop *loop)
         pl_node_link_withdraw(&port->rpc_client.link);
 }
 
+/* The attempt is interrupted, and the next one has no time to wait. */
+void pl_waiting_call_cancel(struct pl_request *request)
+{
+    struct pl_waiting_call *call = request->waiting_call;
+
+    if (call == NULL || call->deadline_ns == 0)
+        return;
+    call->deadline_ns = 0;
+    call->attempt->is_cancelled = true;
+    pl_procedure_withdraw(&call->attempt->op);
+    withdraw_forwarded(request->loop);
+}
+
 void pl_waiting_calls_tick(struct pl_loop *loop)
 {
     uint64_t now_ns = uv_hrtime();
 
     withdraw_forwarded(loop); /* nothing announces that a replay is abandoned */
     PL_LIST_EACH (at, &loop->waiting_calls) {
-        struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
+        struct pl_waiting_call *call = pl_container_of(at, struct pl_waiting_call, link);
 
         if (call->counts_as_parked || !pl_timed_wait_passed(now_ns, call->began_ns, PARKED_AFTER_MS))
             continue;
@@ -425,7 +445,7 @@ void pl_waiting_calls_withdraw(struct pl_loop *loop)
 {
     loop->has_departures = false;
     PL_LIST_EACH (at, &loop->waiting_calls) {
-        struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
+        struct pl_waiting_call *call = pl_container_of(at, struct pl_waiting_call, link);
 
         if (!call->client->has_left || call->is_withdrawn)
             continue;
@@ -438,7 +458,7 @@ void pl_waiting_calls_withdraw(struct pl_loop *loop)
     withdraw_forwarded(loop);
 }
 
-static bool is_still_allowed(const struct waiting_call *call, const struct pl_access_key *old)
+static bool is_still_allowed(const struct pl_waiting_call *call, const struct pl_access_key *old)
 {
     const struct pl_access_key *key =
         pl_access_key_find(&call->client->loop->options.settings.access_keys, old->id);
@@ -450,7 +470,7 @@ static bool is_still_allowed(const struct waiting_call *call, const struct pl_ac
 void pl_waiting_calls_check_keys(struct pl_loop *loop)
 {
     PL_LIST_EACH (at, &loop->waiting_calls) {
-        struct waiting_call *call = pl_container_of(at, struct waiting_call, link);
+        struct pl_waiting_call *call = pl_container_of(at, struct pl_waiting_call, link);
         const struct pl_auth *auth = call->request->authenticated;
 
         if (auth == NULL || auth->key == NULL || !pl_client_is_open(call->client) ||

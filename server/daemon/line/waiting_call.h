@@ -12,6 +12,13 @@
 /** As pl_request_run(), for a parsed request whose `link` is that of a struct pl_client. */
 bool pl_waiting_call_run(struct pl_request *request);
 
+/** End the wait of a request that is under way, as if its time were over. It gets its reply in a later turn. */
+void pl_waiting_call_cancel(struct pl_request *request);
+
+/** The memory that a call with such a line is counted with, and that the calls of one loop may have. SIZE_MAX: no limit. */
+size_t pl_waiting_call_bytes(size_t line_len);
+size_t pl_waiting_calls_bytes_max(size_t budget_bytes);
+
 /** Interrupt the calls whose clients have left. They end in later turns. */
 void pl_waiting_calls_withdraw(struct pl_loop *loop);
 

@@ -89,6 +89,8 @@ void pl_client_open(struct pl_loop *loop, const struct pl_client_kind *kind, int
     c->id = atomic_fetch_add(&first->last_client_id, 1) + 1;
     c->opened_ms = uv_now(&loop->uv);
     enter(c, loop, fd);
+    if (kind->opened != NULL)
+        kind->opened(c);
 }
 
 void pl_client_cut(struct pl_client *c)

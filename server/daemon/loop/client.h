@@ -87,6 +87,8 @@ struct pl_client_kind {
     const char *protocol; /* its name for operators */
     size_t size_bytes;    /* of the struct that begins with a struct pl_client; it starts zeroed */
     bool is_never_idle;   /* --idle-timeout does not apply */
+    /** The connection is open, and `remote` is set unless it is broken already. May be NULL. */
+    void (*opened)(struct pl_client *client);
     /**
      * Handle the whole requests in `in`, and return how many bytes that was. Sets `blocked` when the next one
      * must wait, and defers the client when it will continue in the next turn.

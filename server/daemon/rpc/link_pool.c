@@ -26,10 +26,15 @@ struct pl_link_pool {
     struct mailbox mailboxes[]; /* by origin, from 1 */
 };
 
+static uint32_t mailbox_count(const struct pl_link_pool_options *options)
+{
+    return options->loop_count + options->gateway_loop_count + 1;
+}
+
 struct pl_link_pool *pl_link_pool_new(const struct pl_link_pool_options *options)
 {
     struct pl_link_pool *link_pool =
-        calloc(1, sizeof *link_pool + (options->loop_count + 1) * sizeof link_pool->mailboxes[0]);
+        calloc(1, sizeof *link_pool + mailbox_count(options) * sizeof link_pool->mailboxes[0]);
 
     if (link_pool == NULL)
         return NULL;
@@ -60,7 +65,7 @@ uint32_t pl_link_pool_join(struct pl_link_pool *link_pool, struct pl_loop *loop)
 
     pthread_mutex_lock(&link_pool->lock);
     origin = ++link_pool->joined;
-    PL_ASSERT(origin <= link_pool->options.loop_count + 1);
+    PL_ASSERT(origin <= mailbox_count(&link_pool->options));
     link_pool->mailboxes[origin - 1].loop = loop;
     pthread_mutex_unlock(&link_pool->lock);
     return origin;

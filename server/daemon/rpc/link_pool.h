@@ -25,8 +25,9 @@ struct pl_link_pool_options {
     struct pl_role *role; /* outlives the loops */
     uint16_t self;        /* this node's number */
     uint32_t
-        loop_count;   /* that take the links of other nodes. One more may join after them, and only dials */
-    bool has_reserve; /* the last of those mostly sleeps (daemon/loop/balance.h), so it gets none */
+        loop_count; /* that take the links of other nodes. One more may join after them, and only dials */
+    uint32_t gateway_loop_count; /* that also join after them, and only dial */
+    bool has_reserve; /* the last of `loop_count` mostly sleeps (daemon/loop/balance.h), so it gets none */
     /** Ask for a link to `node`, which comes by pl_link_pool_adopt() or not at all. Any thread; it must not wait. */
     void (*dial)(void *state, uint16_t node, uint32_t origin);
     void *state;

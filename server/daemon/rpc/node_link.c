@@ -306,8 +306,8 @@ static int write_request(struct pl_node_link *link, const struct pl_forward *for
 
 static bool has_left(const struct pl_forward *forward)
 {
-    if (forward->is_unwanted != NULL)
-        return atomic_load(forward->is_unwanted);
+    if (forward->is_unwanted != NULL && atomic_load(forward->is_unwanted))
+        return true;
     return forward->may_wait && pl_container_of(forward->client, const struct pl_client, link)->has_left;
 }
 

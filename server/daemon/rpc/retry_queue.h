@@ -52,7 +52,7 @@ struct pl_forward {
     bool
         may_wait; /* a call with WAIT that is alone in its queue. `client` is the link of a struct pl_client */
     const atomic_bool
-        *is_unwanted;      /* of a replay: once it is true, the leader is asked to end it. May be NULL */
+        *is_unwanted; /* of a replay or a wait: once it is true, the leader is asked to end it. May be NULL */
     bool is_withdrawn;     /* the leader has been told that this client has left */
     bool raises_watermark; /* its reply does so even if it has written nothing */
     struct pl_role

@@ -161,14 +161,37 @@ struct pl_bytes pl_http_find(const struct pl_http_head *head, struct pl_bytes na
     return (struct pl_bytes){ 0 };
 }
 
+static struct pl_bytes before(struct pl_bytes text, char separator)
+{
+    const char *at = memchr(text.data, separator, text.len);
+
+    return at == NULL ? text : pl_bytes(text.data, (size_t)(at - text.data));
+}
+
+static bool has_element(struct pl_bytes list, struct pl_bytes word)
+{
+    for (size_t at = 0; at < list.len;) {
+        struct pl_bytes element = before(pl_bytes(list.data + at, list.len - at), ',');
+
+        if (pl_http_word_equal(pl_bytes_trim(before(element, ';')), word))
+            return true;
+        at += element.len + 1;
+    }
+    return false;
+}
+
+bool pl_http_lists(const struct pl_http_head *head, const char *name, const char *word)
+{
+    for (uint16_t i = 0; i < head->field_count; i++)
+        if (pl_http_word_equal(pl_http_text(head, head->fields[i].name), pl_str(name)) &&
+            has_element(pl_http_text(head, head->fields[i].value), pl_str(word)))
+            return true;
+    return false;
+}
+
 struct pl_bytes pl_http_content_type(const struct pl_http_head *head)
 {
-    struct pl_bytes type = pl_http_value(head, PL_HTTP_CONTENT_TYPE);
-    const char *semicolon = memchr(type.data, ';', type.len);
-
-    if (semicolon != NULL)
-        type.len = (size_t)(semicolon - type.data);
-    return pl_bytes_trim(type);
+    return pl_bytes_trim(before(pl_http_value(head, PL_HTTP_CONTENT_TYPE), ';'));
 }
 
 struct pl_bytes pl_http_value(const struct pl_http_head *head, enum pl_http_field_name name)

@@ -103,6 +103,9 @@ struct pl_bytes pl_http_value(const struct pl_http_head *head, enum pl_http_fiel
 /** The same for the first field of any name, by a search. NULL data: there is none. */
 struct pl_bytes pl_http_find(const struct pl_http_head *head, struct pl_bytes name);
 
+/** Does a field of this name have `word` among its elements? Case and parameters such as `;q=0.9` are ignored. */
+bool pl_http_lists(const struct pl_http_head *head, const char *name, const char *word);
+
 /** The body's content type, without parameters such as a character set. */
 struct pl_bytes pl_http_content_type(const struct pl_http_head *head);
 
@@ -165,6 +168,12 @@ struct pl_http_reply {
 };
 
 void pl_http_write_head(struct pl_buf *out, const struct pl_http_reply *reply);
+
+/** Append a line for `more`. Neither part may have a line break. */
+void pl_http_write_field(struct pl_buf *out, struct pl_bytes name, struct pl_bytes value);
+
+/** The content type of a file, by the ending of its name. */
+const char *pl_http_file_type(const char *path, const char *fallback);
 
 enum { PL_HTTP_DATE_LEN = 29 };
 

@@ -5,6 +5,7 @@ pl_unit_test(cache_model_test pl_daemon_line pl_daemon_cache)
 pl_unit_test(identity_test pl_daemon_proxy)
 pl_unit_test(auth_delay_test pl_daemon_loop)
 pl_unit_test(balance_test pl_daemon_loop)
+pl_unit_test(gateway_limits_test pl_daemon_gateway)
 pl_unit_test(compare_test pl_daemon_membership Threads::Threads)
 target_link_options(compare_test PRIVATE
   -Wl,--wrap=pl_peers_post,--wrap=pl_node_facts,--wrap=pl_digest_serve,--wrap=pl_neighbours_look)
