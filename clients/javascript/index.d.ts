@@ -30,6 +30,20 @@ export interface Options {
   fetch?: (url: string, init: FetchInit) => Promise<FetchResponse>;
 }
 
+/** For a browser or a phone, which has a session instead of an access key. */
+export interface GatewayOptions extends Pick<
+  Options,
+  "timeoutMs" | "attemptTimeoutMs"
+> {
+  /** The public ports of one region's nodes, such as `location.origin`. */
+  gateway: string | readonly string[];
+  /**
+   * Is asked for a new session after a 401, once for all requests together.
+   * They then go on with it. If it gives none, they fail.
+   */
+  renew?: () => string | null | undefined | Promise<string | null | undefined>;
+}
+
 export interface FetchResponse {
   status: number;
   /** With its `Date`, signatures work although this machine's clock is wrong. */
@@ -116,11 +130,23 @@ export interface Client<Paths = Untyped> {
   ): Subscription<ResultOf<Paths, Name>>;
 }
 
+export interface GatewayClient<Paths = Untyped> extends Client<Paths> {
+  /**
+   * The result of `db:open_session`. Assigning it restarts the subscriptions.
+   * A call that is under way, or in doubt, keeps its old session.
+   */
+  get session(): string | undefined;
+  set session(value: string | null | undefined);
+}
+
 /**
  * Sends nothing yet. `Paths` is the type `paths` that openapi-typescript makes
  * from the output of `perilune openapi`.
  */
 export function connect<Paths = Untyped>(options: Options): Client<Paths>;
+export function connect<Paths = Untyped>(
+  options: GatewayOptions,
+): GatewayClient<Paths>;
 
 /** Unless it is an UnknownOutcome, the call has not committed. */
 export class PeriluneError extends Error {

@@ -46,7 +46,7 @@ export class Doubt {
   first = Infinity;
   latest = 0;
 
-  /** @param {string} token */
+  /** @param {string} token with its session, if it has one */
   constructor(token) {
     this.token = token;
     const earlier = leftBehind.get(token);

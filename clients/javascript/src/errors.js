@@ -79,6 +79,7 @@ export class UnknownOutcome extends PeriluneError {
  * @property {boolean} [mayHaveRun]
  * @property {boolean} [blamesNode] another node may do better
  * @property {boolean} [correctsClock] the next attempt has a better time
+ * @property {boolean} [lacksSession] at a gateway, which did not have the token either
  * @property {number} [timeMs] the database's, at which it did not have the token
  */
 
@@ -87,10 +88,10 @@ export class UnknownOutcome extends PeriluneError {
  * nothing about an earlier use of its token.
  * @param {Failure} failure
  */
-export const isConclusive = ({ error, mayRetry }) =>
+export const isConclusive = ({ error, mayRetry, lacksSession }) =>
   !mayRetry &&
   error.code !== "ProtocolException" &&
-  ![undefined, 401, 403, 507].includes(error.status);
+  (lacksSession || ![undefined, 401, 403, 507].includes(error.status));
 
 /** @param {unknown} [cause] */
 export const cancellation = (cause) =>

@@ -29,7 +29,7 @@ export class Retries {
   constructor(transport, request, timeoutMs = transport.timeoutMs) {
     this.#transport = transport;
     this.#request = request;
-    this.#doubt = new Doubt(request.token ?? "");
+    this.#doubt = new Doubt(`${request.session ?? ""} ${request.token ?? ""}`);
     this.#waitMs = Math.ceil((request.waitMs ?? 0) / 1000) * 1000;
     this.#totalMs = checkTimeout(
       "timeoutMs plus waitMs",

@@ -9,7 +9,7 @@ import {
   Refusal,
   resultOrRefusal,
 } from "./errors.js";
-import { backoffMs, sleep } from "./timers.js";
+import { backoffMs, sleep, unlessAborted } from "./timers.js";
 
 const WAIT_MS = 25_000;
 const PAUSE_MS = 100;
@@ -31,11 +31,13 @@ export class Poller {
 
   /**
    * @param {import("./transport.js").Transport} transport
+   * @param {import("./session.js").Session} session
    * @param {{ name: string, body: string }} request
    * @param {() => void} onEnd
    */
-  constructor(transport, request, onEnd) {
+  constructor(transport, session, request, onEnd) {
     this.transport = transport;
+    this.session = session;
     this.request = request;
     this.onEnd = onEnd;
   }
@@ -74,12 +76,26 @@ export class Poller {
     return this.refreshesAsked;
   }
 
+  /** @param {number} refresh the number of one that the answer must include */
+  hasAnswer(refresh) {
+    return this.answer !== undefined && this.refreshesDone >= refresh;
+  }
+
+  /** The session has changed, so nobody may get the old one's result any more. */
+  restart() {
+    this.answer = undefined;
+    this.#interrupt.abort();
+  }
+
   async #poll() {
     let failures = 0;
+    /** @type {import("./session.js").Term | undefined} since the last answer */
+    let refused;
     let turn = this.transport.current;
     while (this.subscriptions.size > 0) {
       this.#interrupt = new AbortController();
       const { signal } = this.#interrupt;
+      const { term } = this.session;
       const refreshes = this.refreshesAsked;
       const seen = this.answer?.version;
       this.#isWaiting =
@@ -92,6 +108,7 @@ export class Poller {
       const outcome = await this.transport.attempt(
         {
           ...this.request,
+          session: term.session,
           seen,
           signal,
           waitMs: this.#isWaiting ? WAIT_MS : 0,
@@ -108,6 +125,13 @@ export class Poller {
         this.refreshesDone = refreshes;
         this.outage = undefined;
         failures = 0;
+        refused = undefined;
+      } else if (outcome.lacksSession && refused?.next !== term) {
+        refused = term;
+        const renewal = this.session.renew(term, outcome.error);
+        if (!(await unlessAborted(renewal, signal).catch(() => true))) {
+          throw outcome.error;
+        }
       } else {
         if (!outcome.mayRetry) {
           throw outcome.error;
@@ -178,7 +202,7 @@ export class Subscription {
     const refresh = this.#lastRefresh;
     while (poller && !this.#isClosed) {
       if (
-        poller.refreshesDone < refresh ||
+        !poller.hasAnswer(refresh) ||
         poller.answer?.version === this.#yieldedVersion
       ) {
         await this.#woken();
@@ -209,11 +233,11 @@ export class Subscription {
       isLate = true;
       this.wake();
     }, poller.transport.timeoutMs);
-    while (poller.refreshesDone < refresh && !this.#isClosed && !isLate) {
+    while (!poller.hasAnswer(refresh) && !this.#isClosed && !isLate) {
       await this.#woken();
     }
     clearTimeout(timer);
-    if (poller.refreshesDone >= refresh) {
+    if (poller.hasAnswer(refresh)) {
       const result = resultOrRefusal(poller.answer);
       if (result instanceof Refusal) {
         throw result;

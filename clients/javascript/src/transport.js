@@ -16,6 +16,7 @@ import { parse } from "./values.js";
  * @typedef {object} Request
  * @property {string} name of the procedure
  * @property {string} body
+ * @property {string} [session] at a gateway
  * @property {string} [token] without one, the request is a read
  * @property {boolean} [mayBeRepeat] an earlier call may have used the token
  * @property {number} [deadline] of a call's attempt
@@ -69,21 +70,25 @@ function bodyOptionsOf({ token, body }) {
   return token && "Bun" in globalThis ? { body, keepalive: false } : { body };
 }
 
+/** @param {string} text */
+function parseIfJson(text) {
+  try {
+    return parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * @param {Request} request
  * @param {URL} url
  * @param {number} status
- * @param {string} text
+ * @param {any} json undefined if the body is none
  * @returns {Outcome}
  */
-function outcomeOf({ token }, url, status, text) {
-  let json;
-  try {
-    json = parse(text);
-  } catch {
-    return responseFailure(url, status, undefined);
-  }
-  return status === 200 && (token || typeof json?.version === "string")
+export function outcomeOf({ token }, url, status, json) {
+  return status === 200 &&
+    (token ? json !== undefined : typeof json?.version === "string")
     ? { json }
     : responseFailure(url, status, json);
 }
@@ -125,10 +130,7 @@ export class Transport {
     limitMs = this.attemptTimeoutMs + (request.waitMs ?? 0),
   ) {
     const index = turn % this.endpoints.length;
-    const route = request.token ? "call" : "read";
-    const name = encodeURIComponent(request.name);
-    const url = new URL(`${this.endpoints[index]}/${route}/${name}`);
-    const outcome = await this.#post(url, request, limitMs);
+    const outcome = await this.send(this.endpoints[index], request, limitMs);
     if ("error" in outcome && outcome.blamesNode && this.current === index) {
       this.current = (index + 1) % this.endpoints.length;
     }
@@ -136,12 +138,15 @@ export class Transport {
   }
 
   /**
-   * @param {URL} url
+   * @param {string} endpoint
    * @param {Request} request
    * @param {number} limitMs
    * @returns {Promise<Outcome>}
    */
-  async #post(url, request, limitMs) {
+  async send(endpoint, request, limitMs) {
+    const route = request.token ? "call" : "read";
+    const name = encodeURIComponent(request.name);
+    const url = new URL(`${endpoint}/${route}/${name}`);
     const { body, signal } = request;
     const send = this.fetch ?? (await runtime()).fetch;
     const unsigned = headersOf(request);
@@ -165,7 +170,7 @@ export class Transport {
       const response = await unlessAborted(sent, stop.signal);
       const text = await unlessAborted(response.text(), stop.signal);
       const { status } = response;
-      const outcome = outcomeOf(request, url, status, text);
+      const outcome = outcomeOf(request, url, status, parseIfJson(text));
       if (
         status === 401 &&
         this.signer?.correct(signedAt, response.headers?.get("date"))

@@ -118,13 +118,13 @@ describe("the JavaScript client", () => {
     }
   });
 
-  it("warns once of each option that it ignores", async (t) => {
-    const warn = t.mock.method(console, "warn", () => {});
-    for (const options of ["U4", "U5", { Token: "U2" }, { token: "known", timeoutMs: 30_000, waitMs: 0, signal: undefined }]) await db.call("echo", {}, options);
-    await db.read("echo", {}, { timeout: 1 });
-    db.subscribe("echo", {}, new AbortController().signal).close();
-    assert.deepEqual(warn.mock.calls.map((call) => /^perilune: (.*?)[,.]/.exec(call.arguments[0])[1]), ["call ignores its third argument",
-      "call ignores the unknown option Token", "read ignores the unknown option timeout", "subscribe ignores its third argument"]);
+  it("refuses an option that it would ignore, and sends nothing", async () => {
+    const client = faulty("options", "none");
+    for (const options of ["U4", null, [], { Token: "U2" }]) await assert.rejects(client.call("echo", {}, options), TypeError);
+    await assert.rejects(client.read("echo", {}, { timeout: 1 }), /read has no option timeout\. Its options are signal, timeoutMs$/);
+    assert.throws(() => client.subscribe("echo", {}, new AbortController().signal), /third argument of subscribe must be an object/);
+    assert.equal(counts.options, undefined);
+    await client.call("echo", {}, { token: "known", timeoutMs: 30_000, waitMs: 0, signal: undefined });
   });
 
   it("leaves a node without a free connection, but not one that has a conflict", async (t) => {
