@@ -271,7 +271,7 @@ static int new_project(int count, char **args)
     printf("created a project in %s:\n", folder);
     for (const struct pl_project_file *file = files; file->name != NULL; file++)
         printf("  %s\n", file->name);
-    puts(is_web ? "Its README.md says how to install the client, run the tests and start the servers."
+    puts(is_web ? "In that folder, run `perilune serve --watch`, and open http://127.0.0.1:8080."
                 : "In that folder, `busted` runs its tests and `perilune serve` starts a server.");
     return PL_EXIT_OK;
 }
@@ -389,7 +389,7 @@ static void print_command(const void *subject, FILE *out)
     else if (command->run == pl_openapi_main)
         pl_scripts_command_print_flags(out);
     else if (command->run == new_project)
-        fprintf(out, "  %-36s %s\n", "--web", "begin with a live chat that has a web server for Node.js");
+        fprintf(out, "  %-36s %s\n", "--web", "begin with a live chat for browsers");
     else if (command->run == version)
         fprintf(out, "  %-36s %s\n", "--lua", "print the version of the Lua that runs the modules instead");
     else if (command->run == check)

@@ -1,8 +1,9 @@
-// One chat room. The web server sends its newest messages whenever they change.
-const TIMEOUT_MS = 40_000;
+// One chat room. The database sends its newest messages whenever they change.
+import { connect } from "/perilune/client.js";
 
 /** @typedef {{ Number: number, Name: string, Text: string }} Message */
 
+const db = connect({ gateway: location.origin });
 const room = new URLSearchParams(location.search).get("room") || "lobby";
 
 /** @param {string} selector */
@@ -53,19 +54,21 @@ function show(messages) {
   }
 }
 
-function follow() {
-  const events = new EventSource(`/messages?${new URLSearchParams({ room })}`);
-  const notice = find("#offline");
-  events.addEventListener("messages", ({ data }) => show(JSON.parse(data)));
-  events.addEventListener("notice", ({ data }) => {
-    notice.textContent = JSON.parse(data);
-  });
-  events.addEventListener("open", () => {
-    notice.textContent = "";
-  });
-  events.addEventListener("error", () => {
-    notice.textContent = "The connection is lost. Trying again.";
-  });
+/** @param {Error | undefined} error */
+function onOutage(error) {
+  find("#offline").textContent = error
+    ? "The database does not answer. Trying again."
+    : "";
+}
+
+async function follow() {
+  for await (const messages of db.subscribe(
+    "conversation",
+    { room },
+    { onOutage },
+  )) {
+    show(messages);
+  }
 }
 
 // A draft keeps its token until it is edited, so sending it again cannot store
@@ -78,20 +81,8 @@ async function send(event) {
   event.preventDefault();
   text.readOnly = true;
   try {
-    const response = await fetch("/messages", {
-      method: "POST",
-      headers: { "Content-Type": "application/json" },
-      body: JSON.stringify({
-        room,
-        name: find("#name").value,
-        text: text.value,
-        token,
-      }),
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
-    if (!response.ok) {
-      throw new Error(await response.text());
-    }
+    const name = find("#name").value;
+    await db.call("say", { room, name, text: text.value }, { token });
     text.value = "";
     find("#unsent").textContent = "";
   } catch (error) {
@@ -107,4 +98,6 @@ find("form").addEventListener("input", () => {
   token = crypto.randomUUID();
 });
 find("form").addEventListener("submit", send);
-follow();
+follow().catch((error) => {
+  find("#offline").textContent = `The room cannot be shown: ${error.message}.`;
+});

@@ -1,4 +1,4 @@
---- Rooms: the messages of each chat room, numbered from 1, and the two procedures that the web server calls.
+--- Rooms: the messages of each chat room, numbered from 1, and the two procedures that browsers call.
 local perilune = require "perilune"
 
 local SHOWN = 100
@@ -19,6 +19,7 @@ return {
 
   procedures = {
     say = {
+      callers = "anyone",
       args = { room = ROOM, name = { type = "S", max = 40 }, text = { type = "S", max = 500 } },
       run = function(db, args)
         if not args.name:find "%S" or not args.text:find "%S" then
@@ -31,6 +32,7 @@ return {
 
     -- It only reads, so a client can subscribe to it.
     conversation = {
+      callers = "anyone",
       args = { room = ROOM },
       result = { type = "L", of = { type = "M", fields = { Room = "S", Number = "N", Name = "S", Text = "S" } } },
       run = function(db, args) return newest(db, args.room, SHOWN) end,

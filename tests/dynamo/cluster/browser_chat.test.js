@@ -9,12 +9,11 @@ import { BINARY, run } from "../lib/server.js";
 suite("the chat example's page", () => {
   it("lets two windows talk, shows text as text, reports a refusal, and outlasts a restart", async (t) => {
     const project = await newWebProject(), address = `127.0.0.1:${await freePort()}`;
-    const start = () => serve(run(BINARY, ["serve", "--scripts", `${project}/tables`, "--data", `${project}/data`, "--listen", "127.0.0.1:0", "--http", address]));
+    const start = () => serve(run(BINARY, ["serve", "--scripts", `${project}/tables`, "--data", `${project}/data`, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0",
+      "--gateway", address, "--gateway-files", `${project}/public`]));
     const server = await start();
-    const site = await run("node", [`${project}/main.js`], /Open (?<http>\S+)\n/, { PORT: "0", DB_ENDPOINTS: server.endpoint });
-    await serve({ stop: () => process.kill(site.pid) });
     const enter = async (name) => {
-      const page = await open(t, { endpoint: site.endpoint, isProxy: true }, "../", { expected: /status of 422/ });
+      const page = await open(t, { endpoint: `http://${address}`, isProxy: true }, "../", { expected: /WebSocket connection/ });
       await page.getByLabel("Name").fill(name);
       return page;
     };

@@ -74,7 +74,7 @@ describe("perilune new", function()
   end)
 
   it("takes --web before or after the folder", function()
-    assert.matches("server.js", run "perilune new --web a && perilune new b --web && diff -r a b")
+    assert.matches("public/chat.js", run "perilune new --web a && perilune new b --web && diff -r a b")
     for _, words in ipairs { "--web", "--web --web", "--web c d" } do run("perilune new " .. words, 2) end
   end)
 
