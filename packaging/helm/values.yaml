@@ -86,6 +86,12 @@ service:
   type: ClusterIP
   annotations: {}
 
+# The public port 8080, with a Service of its own. It needs tls.secret, or an ingress that settings.gateway-proxies names.
+gateway:
+  enabled: false
+  type: ClusterIP
+  annotations: {}
+
 # Limits who can connect to the pods. The lists hold peers of a NetworkPolicy, and an empty list admits nobody.
 networkPolicy:
   enabled: false

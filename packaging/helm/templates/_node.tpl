@@ -65,6 +65,9 @@ spec:
         - { name: data, mountPath: /var/lib/perilune }
       {{- include "perilune.server" . | nindent 6 }}
         {{- include "perilune.scriptEnv" . | nindent 8 }}
+        {{- if (.Values.gateway).enabled }}
+        - { name: HAS_GATEWAY, value: "true" }
+        {{- end }}
         {{- include "perilune.settings" .Values.settings | indent 8 }}
         {{- include "perilune.extraEnv" . | indent 8 }}
 {{- end }}

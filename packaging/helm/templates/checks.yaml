@@ -4,14 +4,14 @@
   {{- fail (printf "the name %s must be a DNS label of at most 48 characters: set fullnameOverride" $name) }}
 {{- end }}
 
-{{- $owned := "admin advertise advertise-peer bootstrap-expect cluster-secret config data found http in-memory join keys-file listen name origin origin-ca origin-line origin-user peer rejoin ring scripts tls-cert tls-key voters watch watch-secrets zone" }}
+{{- $owned := "admin advertise advertise-peer bootstrap-expect cluster-secret config data found gateway http in-memory join keys-file listen name origin origin-ca origin-line origin-user peer rejoin ring scripts tls-cert tls-key voters watch watch-secrets zone" }}
 {{- range keys (.Values.settings | default dict) (.Values.cache.settings | default dict) }}
   {{- if has . (splitList " " $owned) }}
     {{- fail (printf "settings: the chart decides %s" .) }}
   {{- end }}
 {{- end }}
 
-{{- $taken := splitList " " "ARCHIVE ARCHIVE_ARGUMENTS AT COMMIT DOMAIN HAS_ARCHIVE HAS_CACHE HAS_MODULES KEYS MACHINE MODE MODULES NAME NAMESPACE NODES POD POD_IP SERVICE TEMPLATE TIMELINE UNENCRYPTED ZONE_LABEL ZONE_NAMES" }}
+{{- $taken := splitList " " "ARCHIVE ARCHIVE_ARGUMENTS AT COMMIT DOMAIN HAS_ARCHIVE HAS_CACHE HAS_GATEWAY HAS_MODULES KEYS MACHINE MODE MODULES NAME NAMESPACE NODES POD POD_IP SERVICE TEMPLATE TIMELINE UNENCRYPTED ZONE_LABEL ZONE_NAMES" }}
 {{- range .Values.extraEnv }}
   {{- if hasPrefix "PERILUNE_" .name }}
     {{- fail (printf "extraEnv: %s is a setting, so put it into settings or cache.settings" .name) }}
@@ -25,6 +25,10 @@
   {{- if regexMatch "^(app\\.kubernetes\\.io/(name|instance|component)$|perilune/)" $label }}
     {{- fail (printf "podLabels: the chart decides %s" $label) }}
   {{- end }}
+{{- end }}
+
+{{- if and (.Values.gateway).enabled (not .Values.tls.secret) (not (get (.Values.settings | default dict) "gateway-proxies")) }}
+  {{- fail "the gateway needs tls.secret, or the addresses of an ingress with TLS in settings.gateway-proxies" }}
 {{- end }}
 
 {{- if and .Values.imageTag (contains "@" .Values.image) }}

@@ -14,6 +14,9 @@ spec:
     {{- with dig "clients" (list (dict "podSelector" dict)) $policy }}
     - { from: {{ toJson . }}, ports: [{ port: 7890 }, { port: 8000 }] }
     {{- end }}
+    {{- if (.Values.gateway).enabled }}
+    - ports: [{ port: 8080 }]
+    {{- end }}
     {{- with dig "monitors" (list (dict "namespaceSelector" dict)) $policy }}
     - { from: {{ toJson . }}, ports: [{ port: 9890 }] }
     {{- end }}

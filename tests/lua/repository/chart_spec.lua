@@ -64,6 +64,16 @@ describe("the Helm chart #long", function()
     assert.are_not.equal(usual, pod_template "--set settings.slow-ms=1")
   end)
 
+  it("opens the gateway only on request, and only with TLS or a named proxy", function()
+    assert.not_matches("gateway", (render "":gsub("[^\n]*HAS_GATEWAY[^\n]*", "")))
+    assert.matches("the gateway needs tls.secret", (helm("template db", "--set gateway.enabled=true")))
+    assert.matches("the chart decides gateway", (helm("template db", "--set settings.gateway=0.0.0.0:80")))
+    local all = render "--set gateway.enabled=true,gateway.type=LoadBalancer,tls.secret=t,networkPolicy.enabled=true"
+    assert.matches("name: db%-perilune%-gateway.-externalTrafficPolicy: Local.-port: 8080", all)
+    assert.matches("name: HAS_GATEWAY", all)
+    assert.matches("- ports: [{ port: 8080 }]", all, 1, true)
+  end)
+
   it("writes settings as the server reads them", function()
     local pod = pod_template("-f " .. write("values", "settings: { copy-bytes-per-second: 67108865, hold: yes }"))
     local variables = ""
