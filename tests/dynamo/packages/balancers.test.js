@@ -9,6 +9,7 @@ import { connect } from "node:net";
 import { dirname, resolve } from "node:path";
 import { after, describe, it } from "node:test";
 import { freePort } from "../../../bench/support/nodes.mjs";
+import { GATEWAY_FLAGS, withGateway } from "../gateway/stage.js";
 import { folderWith } from "../lib/local.js";
 import { execute, PYTHON, PYTHON_ENV, security } from "../lib/packages.js";
 import { startNode } from "../lib/server.js";
@@ -94,6 +95,19 @@ describe("clients behind a load balancer", { concurrency: true }, () => {
       await eventually(async () => await waiting() === 1);
       call.destroy();
       await eventually(async () => await waiting() === 0);
+    });
+
+  for (const [index, name] of Object.keys(BALANCERS).entries())
+    it(`reach the gateway by a socket, and cannot choose their address, with the manual's settings for ${name}`, async (t) => {
+      const node = withGateway(await startNode(...GATEWAY_FLAGS, "--gateway-proxies", "127.0.0.1"));
+      t.after(() => node.stop());
+      const settings = readFileSync("docs/operate/load-balancers.md", "utf8").split("## The gateway")[1].split("```")[2 * index + 1];
+      const { origin } = new URL(await startBalancer(t, name, () => settings.replace("10.0.0.1:8080", new URL(node.gateway).host).replace("10.0.0.2:8080", "10.0.0.2:8000")));
+      assert.equal(await execute(["node", "--input-type=module", "-e", `import { connect } from "./clients/javascript/src/client.js";
+        console.log(await connect({ gateway: "${origin}" }).call("echo", { text: "by socket" }));`], { env: { NODE_EXTRA_CA_CERTS: ca } }), "by socket\n");
+      const options = { method: "PATCH", headers: { "x-forwarded-for": "203.0.113.7", origin }, localAddress: "127.0.0.2", ca: readFileSync(ca), agent: false };
+      const [response] = await once(request(`${origin}/mirror/a`, options).end(), "response");
+      assert.equal((await response.toArray()).join(""), '["a","","127.0.0.2",""]');
     });
 
   it("point to the proxy when it has changed the header Host", async (t) => {
