@@ -1,0 +1,1 @@
+return { table = "Sessions", sessions = true }
