@@ -10,7 +10,6 @@ x-settings: &settings
   CLUSTER_SECRET: ${CLUSTER_SECRET:?set it in the file .env}
   PERILUNE_ACCESS_KEYS: admin:${ADMIN_SECRET:?set it in the file .env}
   PERILUNE_CLUSTER_SECRET: /tmp/secret
-  PERILUNE_RING: "yes"
   PERILUNE_PEER: 0.0.0.0:7891
   PERILUNE_JOIN: db1:7891,db2:7891,db3:7891
   PERILUNE_BOOTSTRAP_EXPECT: "3"

@@ -88,7 +88,7 @@
             "file with the secret that all nodes share, created by perilune secret")                         \
     CLUSTER(voters, CHOICE, FOR_NODES, "voters", "3", 0, 0, "1|3",                                           \
             "number of voting nodes once enough have joined")                                                \
-    CLUSTER(ring, CHOICE, FOR_NODES, "ring", "no", 0, 0, "no|yes", "create the cluster with the ring on")    \
+    CLUSTER(ring, CHOICE, FOR_NODES, "ring", "yes", 0, 0, "no|yes", "needless: every new cluster is a ring") \
     CLUSTER(replace_after_ms, SECONDS, FOR_RINGS, "replace-after-s", "600", 1, 31536000, "S",                \
             "seconds before a ring rebuilds a missing node's replica elsewhere")                             \
     CLUSTER(balance_window_ms, SECONDS, FOR_RINGS, "balance-window-s", "300", 1, 86400, "S",                 \

@@ -24,7 +24,7 @@ static int run_alone(struct command *command)
         return pl_reason_set(&command->why, PL_EINVALID,
                              "this server is in no cluster: it was started without --peer%s",
                              command->what.kind == PL_NODE_RING_ON
-                                 ? ". To make a ring of it, restart it with --peer HOST:PORT --found --ring"
+                                 ? ". To make a ring of it, restart it with --peer HOST:PORT --found"
                                  : "");
     pl_buf_append_format(&command->answer, "{\"partition\":%u}", command->what.order.partition);
     return 0;

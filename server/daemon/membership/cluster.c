@@ -260,7 +260,6 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
                          : settings->bootstrap_expect > 0      ? "bootstrap-expect"
                          : settings->found                     ? "found"
                          : settings->rejoin                    ? "rejoin"
-                         : settings->ring                      ? "ring"
                          : settings->cluster_secret != NULL    ? "cluster-secret"
                          : settings->node_name != NULL         ? "name"
                          : is_given(&settings->advertise)      ? "advertise"
@@ -280,10 +279,10 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
     if (settings->join.count > 0 && settings->found && settings->bootstrap_expect == 0)
         return pl_reason_set(why, PL_ECONFIG,
                              "a node founds a cluster or joins one: leave out --found or --join");
-    if (settings->bootstrap_expect > PL_MEMBERS_MAX && !settings->ring)
+    if (!settings->ring)
         return pl_reason_set(why, PL_ECONFIG,
-                             "bootstrap-expect: expected a number from 0 to %d, or more with --ring",
-                             PL_MEMBERS_MAX);
+                             "ring: every new cluster is a ring, and an older one stays as it is until "
+                             "perilune ring on: remove this setting");
     if (settings->bootstrap_expect > 1 && settings->join.count == 0)
         return pl_reason_set(why, PL_ECONFIG,
                              "bootstrap-expect: give the addresses of all nodes with --join");
@@ -430,7 +429,7 @@ static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
     choose_name(cluster);
     cluster->member.found = settings->found;
     cluster->member.joins = settings->join.count > 0;
-    cluster->member.features = settings->ring ? PL_FEATURE_RING : 0;
+    cluster->member.features = PL_FEATURE_RING;
     cluster->neighbours.roster.has_adopted_data = rc == 0 && settings->found;
     cluster->neighbours.must_keep = cluster->neighbours.roster.has_adopted_data;
     if (rc != PL_ENOTFOUND && !(cluster->neighbours.roster.has_adopted_data && cluster->member.joins))

@@ -160,6 +160,10 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
     pthread_mutex_lock(&neighbours->lock);
     roster = neighbours->roster;
     pthread_mutex_unlock(&neighbours->lock);
+    if (!pl_roster_is_ring(&roster) && (features & PL_FEATURE_NEWEST) != 0)
+        return pl_reason_set(why, PL_EINVALID,
+                             "this cluster must become a ring first, which cannot be undone: give each node "
+                             "its --zone, and run perilune ring on");
     if (!pl_roster_is_ring(&roster))
         pl_roster_set_standing(&roster, &(struct pl_node_standing){ .members = *members });
     for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
@@ -728,8 +732,8 @@ static void prepare_with_others(struct pl_neighbours *neighbours, const struct p
 static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     const struct pl_members *members = &roster->standing.members;
-    bool is_wanted = neighbours->options->settings.ring, is_prepared = roster->each[0].status.has_ring;
-    bool founds = is_wanted && is_prepared && members->voter_count + members->learner_count == 1;
+    bool is_prepared = roster->each[0].status.has_ring;
+    bool founds = is_prepared && members->voter_count + members->learner_count == 1;
 
     if (is_prepared)
         visit_ring(neighbours, roster, founds);
@@ -737,11 +741,11 @@ static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_r
         prepare_with_others(neighbours, roster);
     if (!founds)
         let_members_grow(neighbours, roster);
-    if (!is_wanted || is_prepared || !roster->standing.whole || neighbours->told_ring_off)
+    if (is_prepared || !roster->standing.whole || neighbours->told_ring_off)
         return;
     neighbours->told_ring_off = true;
     pl_log(neighbours->options->logger, PL_LOG_WARN, "the ring is off", "%s",
-           "--ring counts only on the node that creates the cluster: run perilune ring on");
+           "this cluster is from an older release: give each node its --zone, and run perilune ring on");
 }
 
 static void track_instance(struct pl_neighbours *neighbours, struct pl_roster *roster)

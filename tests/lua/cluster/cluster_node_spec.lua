@@ -5,7 +5,7 @@ local server = require "server"
 local start, kill, must, says = cluster.start, cluster.kill, cluster.must, cluster.says
 local folder, nodes
 
-local REMOVED = " was removed from its cluster, and its directory is out of date: start it with an empty one, --join"
+local REMOVED = " was removed from its cluster"
 
 --- `perilune node ACTION NAME` at a node: it is done, or refused with this sentence.
 ---@param at string
@@ -85,8 +85,9 @@ describe("perilune node #threads", function()
     local said, code = server.run("check", folder .. "/n3")
     says(said, '"member":{"node":"n3","whole":false')
     assert.are.equal(0, code)
-    assert.are.same({ partitions = 64, nodes = { "n1" }, replicas = 1, voters = { "n1" }, leader = "n1" },
-      cluster.ask("n1", "RING"))
+    local ring = cluster.ask("n1", "RING")
+    assert.are.same({ 64, { "n1" }, 1, { "n1" }, "n1" },
+      { ring.partitions, ring.nodes, ring.replicas, ring.voters, ring.leader })
   end)
 
   it("removes the leader, which hands over, says so, and comes back only as a new node", function()
@@ -110,7 +111,7 @@ describe("perilune node #threads", function()
     server.pause(nodes.n3.pid) -- its links are still there
     local said = server.run("node", "remove", "n2", "--connect", nodes.n1.address)
     kill "n3"
-    says(said, "without n2 no majority would be up, because n3 is missing")
+    says(said, "n2 is needed while n3 is missing")
     command("n2", "remove", "n3")
     for _, name in ipairs { "n1", "n2" } do cluster.stop(name) end
     for _, name in ipairs { "n1", "n2", "n3" } do start(name) end

@@ -106,65 +106,63 @@ describe("nodes of a platform #long", function()
     assert.are.equal("n3/format\n", sh "sleep 3; ls */format")
   end)
 
-  for kind, ring in pairs { ["a ring"] = "--ring", ["a cluster without the ring"] = "" } do
-    it(("leave %s together, and rejoin it"):format(kind), function()
-      flags = ring .. " --rejoin"
-      start "n1 n2 n3"
-      cluster.stop "n3" -- a node that has only just joined would never rejoin
-      start "n3 n4 n5"
-      cluster.must 'CREATE Things {"partition_key":"P:S"}'
-      cluster.must 'PUT Things {"P":"kept"}'
-      cluster.says(remove("n4", "n6"), "no node n6, so none was removed")
-      assert.are.equal("n4", cluster.row("n1", "n4").node)
-      assert.are.equal(2, select(2, remove "--if-present"))
-      cluster.stop "n5" -- it learns of its removal only at its next start
-      must_remove("n5", "n3")
-      assert.are.equal(78, cluster.wait_for_end "n3")
-      must_remove("--if-present", "n3", "n5")
-      assert.are.equal(1, select(2, remove "n3"))
-      sh "mkdir n3/scripts" -- as in a directory that was once restored
-      launch "n3 n5"
-      for _, name in ipairs { "n3", "n5" } do
-        cluster.wait_for(name, "rebuilt this replica")
-        cluster.wait_for_items(name, 1)
-        sh(("test ! -e %s/damaged"):format(name))
-      end
-    end)
+  it("leave a ring together, and rejoin it", function()
+    flags = "--rejoin"
+    start "n1 n2 n3"
+    cluster.stop "n3" -- a node that has only just joined would never rejoin
+    start "n3 n4 n5"
+    cluster.must 'CREATE Things {"partition_key":"P:S"}'
+    cluster.must 'PUT Things {"P":"kept"}'
+    cluster.says(remove("n4", "n6"), "no node n6, so none was removed")
+    assert.are.equal("n4", cluster.row("n1", "n4").node)
+    assert.are.equal(2, select(2, remove "--if-present"))
+    cluster.stop "n5" -- it learns of its removal only at its next start
+    must_remove("n5", "n3")
+    assert.are.equal(78, cluster.wait_for_end "n3")
+    must_remove("--if-present", "n3", "n5")
+    assert.are.equal(1, select(2, remove "n3"))
+    sh "mkdir n3/scripts" -- as in a directory that was once restored
+    launch "n3 n5"
+    for _, name in ipairs { "n3", "n5" } do
+      cluster.wait_for(name, "rebuilt this replica")
+      cluster.wait_for_items(name, 1)
+      sh(("test ! -e %s/damaged"):format(name))
+    end
+  end)
 
-    it(("keep the writes that %s has lost through a snapshot, when they rejoin"):format(kind), function()
-      local function stop_two() for i = 1, 2 do cluster.stop("n" .. i) end end
-      flags = ring .. " --rejoin"
-      start "n1 n2 n3"
-      cluster.must 'CREATE Things {"partition_key":"P:S"}'
-      cluster.stop "n3"
-      stop_two()
-      sh "mkdir snapshot && cp -a n1 n2 snapshot"
-      start "n1 n2 n3"
-      cluster.must 'PUT Things {"P":"only copy"}'
-      cluster.wait_for_items("n3", 1)
-      start "n4"
-      cluster.stop "n3"
-      must_remove "n3"
-      flags = ring
-      launch "n3"
-      assert.are.equal(78, cluster.wait_for_end "n3")
-      cluster.kill "n4"
-      stop_two()
-      sh "rm -r n1 n2 && mv snapshot/* . && for i in $(seq 32); do mkdir -p n3/removed/$i; done"
-      flags = ring .. " --rejoin"
-      launch "n1 n2 n3"
-      assert.are.equal(78, cluster.wait_for_end "n3")
-      cluster.wait_for("n3", "already has the data of 32 removals")
-      sh "rmdir n3/removed/2"
-      start "n3"
-      cluster.wait_for("n3", "the old files are kept")
-      cluster.wait_for("n3", "kept the files of a removed node")
-      cluster.wait_for_items("n3", 0)
-      local said, code = server.run("export", "--data", folder .. "/n3/removed/2", "Things")
-      cluster.says(said, "only copy")
-      assert.are.equal(3, code) -- one directory of three may lack writes
-    end)
-  end
+  it("keep the writes that a ring has lost through a snapshot, when they rejoin", function()
+    local function stop_two() for i = 1, 2 do cluster.stop("n" .. i) end end
+    flags = "--rejoin"
+    start "n1 n2 n3"
+    cluster.must 'CREATE Things {"partition_key":"P:S"}'
+    cluster.stop "n3"
+    stop_two()
+    sh "mkdir snapshot && cp -a n1 n2 snapshot"
+    start "n1 n2 n3"
+    cluster.must 'PUT Things {"P":"only copy"}'
+    cluster.wait_for_items("n3", 1)
+    start "n4"
+    cluster.stop "n3"
+    must_remove "n3"
+    flags = ""
+    launch "n3"
+    assert.are.equal(78, cluster.wait_for_end "n3")
+    cluster.kill "n4"
+    stop_two()
+    sh "rm -r n1 n2 && mv snapshot/* . && for i in $(seq 32); do mkdir -p n3/removed/$i; done"
+    flags = "--rejoin"
+    launch "n1 n2 n3"
+    assert.are.equal(78, cluster.wait_for_end "n3")
+    cluster.wait_for("n3", "already has the data of 32 removals")
+    sh "rmdir n3/removed/2"
+    start "n3"
+    cluster.wait_for("n3", "the old files are kept")
+    cluster.wait_for("n3", "kept the files of a removed node")
+    cluster.wait_for_items("n3", 0)
+    local said, code = server.run("export", "--data", folder .. "/n3/removed/2", "Things")
+    cluster.says(said, "only copy")
+    assert.are.equal(3, code) -- one directory of three may lack writes
+  end)
 
   it("keep their files despite --rejoin, unless they were removed and their cluster answers", function()
     flags = "--ring --rejoin"

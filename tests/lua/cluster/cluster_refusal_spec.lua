@@ -185,8 +185,7 @@ describe("a cluster keeps out", function()
       start(name, { "--join", nodes[other].peer })
     end
     goes_on()
-    local nameless = cluster.wait_for_list("#%d+ +follower +missing", false):match "#%d+"
-    says(server.run("node", "remove", nameless, "--connect", nodes.n2.address), "OK")
+    cluster.wait_for_list("n1 +follower +missing", false)
     cluster.replace("n1", "n2")
     cluster.wait_for_items("n1", puts)
   end)

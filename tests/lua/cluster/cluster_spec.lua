@@ -153,14 +153,14 @@ describe("a cluster", function()
     wait_for("n2", "waits to be taken in")
   end)
 
-  it("has up to five nodes", function()
+  it("is a ring, whether or not that is asked for", function()
     start "n1"
-    for i = 2, 5 do start("n" .. i, { "--join", nodes.n1.peer }) end
-    wait_for_list "5 nodes: a write is on two disks when it is acknowledged, and any one node may fail."
-    start("n6", { "--join", nodes.n1.peer })
-    wait_for("n6", "waits to be taken in: a cluster has up to 5 nodes, and there are so many others. " ..
-      "For more, see perilune ring on")
-    wait_for("*", "n6 is not taken in: a cluster has up to 5 nodes until perilune ring on")
+    start("n2", { "--join", nodes.n1.peer, "--ring" })
+    wait_for_list("n2 +%a+ +up", false)
+    cluster.wait_until("it has a group", function() return cluster.ask("n2", "RING").groups end)
+    local said, code = cluster.words_of("--data", folder .. "/other", "--peer", "127.0.0.1:0", "--ring", "no")
+    cluster.says(said, "ring: every new cluster is a ring")
+    assert.are.equal(78, code)
   end)
 
   it("has as many votes as are asked for, one or three", function()

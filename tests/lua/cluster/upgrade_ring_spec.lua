@@ -96,6 +96,8 @@ describe("nodes of the previous release #long #direct", function()
         cluster.wait_until_safe(leader)
       end
     end)
+    ring.wait_for_answer("n1", "ring on", "OK: the ring is on")
+    finish_upgrade("n1", "n2", "n3")
   end)
 
   it("upgrade as a ring of six, which can go back and moves no partition", function()
@@ -241,7 +243,13 @@ describe("two regions of the previous release #long #direct", function()
       wait_for_new_users(name)
       wait_for_new_users(writes_at == "eu" and "us" or "eu")
       if name == "eu" then finish_upgrade "eu" end
-      if name == "us3" then finish_upgrade("us", "us2", "us3") end
+      if name == "us3" then
+        cluster.wait_until("the ring is on", function()
+          local said, code = server.run("ring", "on", "--connect", nodes.us.address)
+          return code == 0, said
+        end)
+        finish_upgrade("us", "us2", "us3")
+      end
       stop_writer()
     end
 

@@ -71,7 +71,7 @@ describe("perilune ring", function()
     must("alone", CREATE)
     expect("alone", [[ring where Things '{"P":"a"}']], ": the ring is off, so every node has it")
     expect("alone", [[ring where Things '{"Q":"a"}']], "ValidationException", 1)
-    expect("alone", "ring on", "restart it with --peer HOST:PORT --found --ring", 1)
+    expect("alone", "ring on", "restart it with --peer HOST:PORT --found", 1)
     expect("alone", "ring wait --timeout 0", "timed out after 0 s: the ring is off", 1)
   end)
 

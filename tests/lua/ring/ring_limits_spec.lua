@@ -251,13 +251,14 @@ describe("the catalog of a ring", function()
     return (ask("n1", 'CREATE Table%d {"partition_key":"P:S","dynamodb":{"x":"%s"}}', number, ("x"):rep(65000)))
   end
 
-  it("does not grow beyond 24 MiB, and may shrink if it was larger before", function()
-    local FITTING = 386
+  it("does not grow beyond 24 MiB, and may shrink if it was larger before #upgrade", function()
+    local FITTING, previous = 386, os.getenv "PL_PREVIOUS"
+    if not previous then return pending "it needs PL_PREVIOUS" end
     local folder
     folder, nodes = ring.open("--voters", "1", "--partitions", "2")
     local scripts = folder .. "/scripts"
     server.execute("mkdir " .. server.quote(scripts))
-    ring.start("n1", "--bootstrap-expect", "1", "--scripts", scripts)
+    ring.start_without_ring("n1", previous, "--scripts", scripts)
     must("n1", "TABLES")
     for number = 1, FITTING + 3 do assert.matches("^OK", create(number)) end
     ring.wait_for_answer("n1", "ring on", "")

@@ -93,7 +93,7 @@ describe("PROBLEMS in a ring of six nodes", function()
   end)
 end)
 
-describe("PROBLEMS in a cluster without a ring", function()
+describe("PROBLEMS in a cluster of three", function()
   it("answers many clients at once, also while some leave and the node stops", function()
     local _, nodes = cluster.open()
     finally(cluster.close)

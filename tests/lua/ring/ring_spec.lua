@@ -161,8 +161,11 @@ end)
 describe("perilune ring on #long", function()
   after_each(ring.close)
 
-  local function start_three()
-    for i = 1, 3 do start("n" .. i) end
+  local previous = os.getenv "PL_PREVIOUS"
+  if not previous then return pending "it needs PL_PREVIOUS" end
+
+  local function start_three(first)
+    for i = first, 3 do start("n" .. i) end
     cluster.wait_for_list(cluster.ALL_VOTE)
     must("n1", CREATE)
   end
@@ -170,12 +173,13 @@ describe("perilune ring on #long", function()
   for _, victim in ipairs { "n1", "n2" } do
     it("can be repeated after the death of " .. (victim == "n1" and "the leader" or "a follower"), function()
       folder, nodes = ring.open()
-      start_three()
+      ring.start_without_ring("n1", previous)
+      start_three(2)
       ring.start_writers "n3"
       cluster.stop "n2"
       assert.are.equal(1, ring.wait_for_answer("n3", "ring on", "while node n2 is missing: start, replace or remove"))
       start("n2", "--ring")
-      cluster.wait_for("n2", "--ring counts only on the node that creates the cluster: run perilune ring on")
+      cluster.wait_for("n2", "the ring is off: this cluster is from an older release")
       ring.wait_for_answer("n2", "ring", "The ring is off: every node has all data")
 
       cluster.wait_until_safe "n3"
@@ -195,8 +199,6 @@ describe("perilune ring on #long", function()
 
   it("follows an upgrade under load, which can be undone #upgrade", function()
     folder, nodes = ring.open()
-    local previous = os.getenv "PL_PREVIOUS"
-    if not previous then pending "it needs PL_PREVIOUS" end
     local function restart(name, program)
       ring.start_writers(name == "n3" and "n1" or "n3")
       cluster.stop(name)
@@ -206,7 +208,7 @@ describe("perilune ring on #long", function()
       ring.stop_writers(true) -- cluster/kills_test shows that there is no error, with the machine to itself
     end
     ring.programs = { n1 = previous, n2 = previous, n3 = previous }
-    start_three()
+    start_three(1)
     for _, name in ipairs { "n2", "n3" } do restart(name) end
     restart "n1"
     for _, name in ipairs { "n1", "n2", "n3" } do restart(name, previous) end

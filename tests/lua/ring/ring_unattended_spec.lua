@@ -25,13 +25,12 @@ describe("/readyz?replicas", function()
   for kind, flags in pairs {
     ["a ring"] = { "--ring" },
     ["a ring with several groups #long"] = { "--ring", "--groups", "1" },
-    ["a cluster without the ring"] = {},
   } do
     it("lets a platform replace one node after the other in " .. kind, function()
       ring.start("n1", "--bootstrap-expect", "1", table.unpack(flags))
       wait_for_200("n1", "?replicas")
       for _, name in ipairs { "n2", "n3" } do ring.start(name, table.unpack(flags)) end
-      if flags[1] then ring.wait_for_balance("n1", 3) end
+      ring.wait_for_balance("n1", 3)
       cluster.wait_until_safe "n1"
       ring.must("n1", 'CREATE Things {"partition_key":"Id:N"}')
       for id = 1, 20 do ring.must("n1", ('PUT Things {"Id":%d,"Text":"%s"}'):format(id, ("x"):rep(100000))) end

@@ -76,7 +76,7 @@ describe("one server's directory #long #direct", function()
   end)
 end)
 
-for what, count in pairs { ["a cluster"] = 3, ["a ring"] = 6 } do
+for what, count in pairs { ["a ring of three"] = 3, ["a ring of six"] = 6 } do
   describe(what .. " #long #direct", function()
     local folder, nodes
     before_each(function() folder, nodes = ring.open() end)
@@ -95,7 +95,7 @@ for what, count in pairs { ["a cluster"] = 3, ["a ring"] = 6 } do
       local last = "n" .. count
       for i = 1, count do ring.programs["n" .. i] = PREVIOUS end
       if count == 3 then
-        ring.start("n1", "--bootstrap-expect", "1")
+        ring.start("n1", "--ring", "--bootstrap-expect", "1")
         ring.start "n2"
         ring.start "n3"
         cluster.wait_for_list(cluster.ALL_VOTE)

@@ -50,12 +50,6 @@ describe("the log names the flags that have no effect #direct", function()
     expect_unused("memory", "a server in memory", OF_CLUSTERS, OF_RINGS, OF_DISKS)
   end)
 
-  it("in a cluster", function()
-    local of_rings = join(OF_RINGS, { "--zone", "a", "--groups", "1" })
-    cluster.start("n1", join({ "--bootstrap-expect", "1", "--name", "n1" }, ALL, of_rings))
-    expect_unused("n1", "a cluster without a ring", of_rings, OF_TESTS)
-  end)
-
   it("in a ring, also at a node that learns of the ring when it joins", function()
     local first = cluster.start("n1", join({ "--bootstrap-expect", "1", "--name", "n1", "--ring" }, ALL))
     cluster.start("n2", join({ "--join", first.peer, "--zone", "b" }, ALL))

@@ -53,6 +53,19 @@ function ring.close()
   if not is_clean then error(reports, 0) end
 end
 
+--- Start the first node of a cluster without a ring, which only the previous release can create.
+---@param name string
+---@param previous string its program
+---@param ... string the node's own words
+function ring.start_without_ring(name, previous, ...)
+  ring.programs[name] = previous
+  ring.start(name, "--bootstrap-expect", "1", ...)
+  cluster.must "TABLES"
+  cluster.stop(name)
+  ring.programs[name] = nil
+  ring.start(name)
+end
+
 ---@param name string of a node that starts for the first time
 ---@param words string[]
 ---@return boolean
