@@ -210,7 +210,7 @@ describe("./dev serve", function()
     set_up()
     local said, code = server.execute(([[cp -r dev CMakePresets.json examples %s && cd %s &&
       mkdir -p build/release tools notes && ln -s %s build/release/perilune &&
-      echo 'echo 4.4.0' >tools/cmake && chmod +x tools/cmake]])
+      echo '[ $1 != --version ] || echo 4.4.0' >tools/cmake && chmod +x tools/cmake]])
       :format(folder, folder, server.quote(server.program)))
     assert.are.equal(0, code, said)
     assert(lfs.mkdir(folder .. "/build/lua-" .. read "dev":match "\nlua_version=(%S+)")) -- so nothing is fetched
