@@ -18,6 +18,7 @@ add_library(pl_daemon STATIC
   banner.c
   cache_server.c
   config.c
+  config_ports.c
   file_watch.c
   frontend.c
   heap.c

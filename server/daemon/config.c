@@ -4,7 +4,7 @@
 #include "base/config_file.h"
 #include "base/folder.h"
 #include "base/text.h"
-#include "daemon/http/web_origin.h"
+#include "daemon/config_ports.h"
 #include "daemon/membership/roster.h"
 
 #include <ctype.h>
@@ -551,32 +551,6 @@ static int understand_all(struct pl_config *config, struct pl_reason *why)
     return rc;
 }
 
-/* These have no pair of key and region by which they could choose a database. */
-static const char *needs_shared_database(const struct pl_config *config)
-{
-    if (config->server.listen.host[0] != '\0')
-        return "--listen";
-    if (config->server.dax.host[0] != '\0')
-        return "--dax";
-    if (config->server.gateway.host[0] != '\0')
-        return "--gateway";
-    return config->engine.regions != NULL ? "--regions" : NULL;
-}
-
-static int check_local(const struct pl_config *config, struct pl_reason *why)
-{
-    if (config->cluster.peer.host[0] != '\0')
-        return pl_reason_set(why, PL_ECONFIG, "--peer needs perilune serve: this is a single server");
-    if (config->server.http.host[0] == '\0')
-        return pl_reason_set(why, PL_ECONFIG, "--http cannot be off: this is a server for the DynamoDB API");
-    if (config->local.separates_pairs && needs_shared_database(config) != NULL)
-        return pl_reason_set(
-            why, PL_ECONFIG,
-            "%s needs -sharedDb: without it, each pair of access key and region has its own tables",
-            needs_shared_database(config));
-    return 0;
-}
-
 static int check_combination(const struct pl_config *config, struct pl_reason *why)
 {
     int data = find(false, pl_str("data")), in_memory = find(false, pl_str("in-memory"));
@@ -588,7 +562,7 @@ static int check_combination(const struct pl_config *config, struct pl_reason *w
         return pl_reason_set(why, PL_ECONFIG,
                              "--in-memory cannot be used with --peer: a node of a cluster needs a disk");
     if (config->local.imitates_local)
-        return check_local(config, why);
+        return pl_config_check_local(config, why);
     if (config->server.seed != NULL && !config->server.in_memory)
         return pl_reason_set(why, PL_ECONFIG,
                              "--seed needs --in-memory: to fill a data directory, use perilune import");
@@ -617,11 +591,7 @@ static int read_all(struct pl_config *config, int arg_count, char *const *args, 
     config->engine.account = config->http.account;
     config->cache.accepts_stale = rc == 0 && is_off(config->texts[find(true, pl_str("origin-line"))]);
     if (rc == 0)
-        rc = pl_web_origin_check_list("http-origins", config->http.origins, why);
-    if (rc == 0)
-        rc = pl_web_origin_check_list("gateway-origins", config->server.gateway_origins, why);
-    if (rc == 0)
-        rc = pl_proxies_read(config->server.gateway_proxies, &config->proxies, why);
+        rc = pl_config_read_web_lists(config, why);
     return rc != 0 || config->is_cache ? rc : check_combination(config, why);
 }
 

@@ -439,6 +439,15 @@ int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors)
     return rc;
 }
 
+void pl_frontend_refuse_waiting(struct pl_frontend *f, const struct pl_reason *why)
+{
+    pl_listener_refuse_waiting(&f->listener, why);
+    if (f->http_listening)
+        pl_listener_refuse_waiting(&f->http_listener, why);
+    if (f->gateway_listening)
+        pl_listener_refuse_waiting(&f->gateway_listener, why);
+}
+
 void pl_frontend_close_listeners(struct pl_frontend *f)
 {
     if (f->listening)
@@ -450,6 +459,20 @@ void pl_frontend_close_listeners(struct pl_frontend *f)
     if (f->gateway_listening)
         pl_listener_close(&f->gateway_listener, NULL);
     f->listening = f->http_listening = f->dax_listening = f->gateway_listening = false;
+}
+
+static void keep_port(struct pl_address *setting, const struct pl_listener *listener)
+{
+    if (setting->port == 0)
+        setting->port = listener->address.port;
+}
+
+void pl_frontend_keep_ports(const struct pl_frontend *f, struct pl_server_settings *settings)
+{
+    keep_port(&settings->listen, &f->listener);
+    keep_port(&settings->http, &f->http_listener);
+    keep_port(&settings->dax, &f->dax_listener);
+    keep_port(&settings->gateway, &f->gateway_listener);
 }
 
 static void tick_balance(uv_timer_t *timer)

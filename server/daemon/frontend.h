@@ -83,7 +83,11 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
 int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors);
 /** The owner now needs `more` descriptors than it said then. Connections that are open stay open. */
 void pl_frontend_reserve_descriptors(struct pl_frontend *f, uint64_t more);
+/** As pl_listener_refuse_waiting(), for a server that is not ready yet. */
+void pl_frontend_refuse_waiting(struct pl_frontend *f, const struct pl_reason *why);
 void pl_frontend_close_listeners(struct pl_frontend *f);
+/** Write the ports that the system has chosen into `settings`, so that they stay the same for the life of the process. */
+void pl_frontend_keep_ports(const struct pl_frontend *f, struct pl_server_settings *settings);
 
 /**
  * Call `stop` on SIGTERM and SIGINT, `reload` on SIGHUP, and `tick` every PL_FRONTEND_TICK_MS, until the handles are closed.

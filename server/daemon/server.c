@@ -105,11 +105,7 @@ static void refuse_clients(void *state)
     };
     struct server *server = state;
 
-    pl_listener_refuse_waiting(&server->front.listener, &why);
-    if (server->front.http_listening)
-        pl_listener_refuse_waiting(&server->front.http_listener, &why);
-    if (server->front.gateway_listening)
-        pl_listener_refuse_waiting(&server->front.gateway_listener, &why);
+    pl_frontend_refuse_waiting(&server->front, &why);
 }
 
 static void wake_for_cluster(void *state)
@@ -831,13 +827,6 @@ static int begin_rejoin(struct server *server, FILE *out)
     return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
 }
 
-/* A port that the system has chosen stays the same for the life of the process. */
-static void keep_port(struct pl_address *setting, const struct pl_listener *listener)
-{
-    if (setting->port == 0)
-        setting->port = listener->address.port;
-}
-
 static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls, struct pl_keyring *keyring,
                              struct pl_admin_port *admin, FILE *out)
 {
@@ -874,10 +863,7 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
             return PL_EXIT_FAILURE;
         }
         draws += server.draws_again;
-        keep_port(&current->server.listen, &server.front.listener);
-        keep_port(&current->server.http, &server.front.http_listener);
-        keep_port(&current->server.dax, &server.front.dax_listener);
-        keep_port(&current->server.gateway, &server.front.gateway_listener);
+        pl_frontend_keep_ports(&server.front, &current->server);
     }
 }
 
