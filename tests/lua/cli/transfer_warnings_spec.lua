@@ -54,7 +54,7 @@ describe("a transfer #direct", function()
       local restore = "perilune restore " .. source[2]
       at:ask 'ALTER Things {"ttl":"Until"}'
       for id, until_s in ipairs { os.time() - 60, os.time() - 60, os.time() + 86400, 1 } do
-        at:ask(('PUT Things {"Id":%d,"Until":%d}'):format(id, until_s))
+        at:ask(('PUT Things {"Id":%d,"Until":%d} RAW'):format(id, until_s))
       end
       at:run("perilune " .. source[1])
       assert.matches("expired items stay: ttl", at:run(restore .. " $AT --table Things --as Kept", "restored 4 items"))

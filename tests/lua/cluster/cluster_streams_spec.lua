@@ -217,7 +217,7 @@ describe("on three nodes", function()
   it("what has expired goes once, with its index entries and against before_write; all else stays", function()
     local now = os.time()
     for key, time in pairs { text = '"1"', ancient = 1, later = now + 3600 } do
-      must(('PUT Codes {"P":"%s","T":%s}'):format(key, time))
+      must(('PUT Codes {"P":"%s","T":%s} RAW'):format(key, time))
     end
     must(('UPDATE Codes {"P":"later"} SET T = %d'):format(now + 7200))
     for i = 1, 60 do -- a repeated PUT would bring it back

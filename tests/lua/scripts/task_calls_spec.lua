@@ -12,7 +12,7 @@ local CASES = {
   hungry = { 'local t = {} for i = 1, 1e4 do t[i] = ("x"):rep(1e6) end', "ScriptErrorException" },
   slow_hook = { 'db:put("Notes", { Id = "slow" })', "ScriptErrorException" },
   no_table = { 'db:get("Absent", { Id = 1 })', "ResourceNotFoundException" },
-  filling = { 'db:count("Cards/ByOwner", { Team = "t" })', "ValidationException" },
+  filling = { 'db:count("Old/ByOwner", { Owner = "ada" }, { unvalidated = true })', "ValidationException" },
   migrating = { 'db:get("Old", { Id = 1 })', "ScriptErrorException" },
   unknown = { nil, "ScriptErrorException" },
 }
@@ -23,8 +23,7 @@ local function files(index, migration)
       while new and new.Id == "slow" do end
       return true
     end }]],
-    ["cards.lua"] = ('return { table = "Cards", partition_key = "Team:S", sort_key = "No:N", %s }'):format(index),
-    ["old.lua"] = ('return { table = "Old", partition_key = "Id:N", %s }'):format(migration),
+    ["old.lua"] = ('return { table = "Old", partition_key = "Id:N", %s %s }'):format(index, migration),
     ["orders.lua"] = [[return { table = "Orders", partition_key = "Id:S", stream = "keys_only", triggers = {
       bill = { deliver = function(record, db)
         local _, why = pcall(db.call, db, "raises", {}, { on_failure = "RETURN" })
@@ -56,9 +55,9 @@ for _, kind in ipairs(deployments.KINDS) do
       db = deployment.db
       -- A new ring moves its leaders apart, and a change of leader would end a job with another error.
       if kind == "ring" then ring.wait_for_spread_leaders "n1" end
-      for no = 1, 2 do assert(db:put("Cards", { Team = "t", No = no, Owner = "ada" })) end
       assert(db:put("Old", { Id = 1 }))
-      deployment:reload(files('indexes = { ByOwner = { sort_key = "Owner:S", unique = true } }',
+      -- The index waits for the migration, which has stopped.
+      deployment:reload(files('indexes = { ByOwner = { partition_key = "Owner:S", project = function() end } },',
         'migrations = { { name = "m", run = function() error "unexpected" end } }'))
     end)
     lazy_teardown(function() deployment:close() end)

@@ -139,6 +139,10 @@ function world:ask(operation)
       return true, {}
     end
   end
+  -- Only DynamoDB's API lets a scan filter by what its index lacks.
+  if asked.kind == "scan" and normal.text(answers.embedded):find "does not project one or more filter" then
+    return true, {}
+  end
   reconcile(answers, operation)
   for name, answer in pairs(answers) do
     texts[name] = normal.text(answer)
