@@ -254,7 +254,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.wants_metrics), .max = 1, .operations = OP(DESCRIBE) },
     { MEMBER(asked.dead_letter), PL_WIRE_BYTES, .operations = PL_WIRE_DEAD_LETTERS },
     { MEMBER(asked.is_free), .max = 1, .operations = OP(GET) },
-    { MEMBER(asked.read_seed), .max = UINT64_MAX, .operations = OP(GET) | OP(QUERY) },
+    { MEMBER(asked.read_seed), .max = UINT64_MAX, .operations = OP(GET) | OP(QUERY) | OP(SCAN) },
     { MEMBER(asked.region.body), PL_WIRE_BYTES, .operations = PL_WIRE_REGIONS },
     { MEMBER(asked.region.partition), .max = UINT16_MAX, .operations = PL_WIRE_REGIONS },
     { MEMBER(asked.token_home), .put = put_token_home, .take = take_token_home,

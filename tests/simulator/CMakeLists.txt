@@ -81,6 +81,7 @@ pl_test(simulator/ring_coverage ring_simulator --coverage 300 1)
 
 # Unique global indexes, and errors in each round of their commit.
 pl_test(simulator/ring_unique ring_simulator --unique)
+pl_test(simulator/ring_scans ring_simulator --scans)
 foreach(name claims_changed_twice claims_of_one_group claims_without_record claim_locks_ignored)
   pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
   pl_must_fail(${name} ${name} --unique 2000 1)

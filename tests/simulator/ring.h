@@ -111,6 +111,8 @@ enum ring_note {
     X(LARGE_COMMITS, "functions and steps that have committed up to 10,000 writes")                          \
     X(CLAIMS, "claims of unique values that were stored")                                                    \
     X(SHARED_CLAIMS, "of them with several owners, after a fill")                                            \
+    X(WHOLE_SCANS, "scans of one state")                                                                     \
+    X(OUTDATED_SCANS, "scans that met a write")                                                              \
     X(DUPLICATES, "writes that a unique index has refused")                                                  \
     X(PREPARES, "lock records")                                                                              \
     X(SHARED_PREPARES, "of them with amounts to add")                                                        \
@@ -341,7 +343,8 @@ struct ring_call {
     uint16_t partition;
     uint32_t epoch; /* 0: it is not routed */
     bool uses_index, waits_for_locks;
-    bool is_repeated; /* after a success */
+    bool is_repeated;         /* after a success */
+    bool scans, asks_version; /* it scans the partitions of `reads`, between two rounds of versions */
     struct pl_commit_history history;
     struct pl_token_route token;
 
@@ -356,7 +359,7 @@ struct ring_call {
     int rc;
     bool needs_worker, is_interrupted;
     uint16_t token_home;
-    uint64_t stamp_ms;
+    uint64_t stamp_ms, scan_version;
     int16_t versions[RING_ACCOUNTS];
 };
 
@@ -370,6 +373,7 @@ struct ring_teller {
     /* Of a function. */
     uint32_t next_read;
     struct pl_buf read_set;
+    uint64_t scan_versions[3]; /* for each of `call.reads` */
 };
 
 struct ring_indexes {
@@ -484,6 +488,7 @@ struct ring {
     uint32_t torn;            /* of 1000 changes of the metadata or a replica, the power goes in so many */
     bool is_resting;          /* clients only verify */
     bool is_silent;           /* not even that */
+    bool has_scans;           /* the functions that only read scan */
     bool has_bulk;            /* some functions and steps are large */
     bool has_claims;          /* the variant RING_UNIQUE */
     bool has_backup;          /* a barrier was accepted since then */
@@ -770,6 +775,7 @@ enum ring_variant {
     RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
     RING_LARGE,        /* some commits have thousands of writes */
     RING_UNIQUE,       /* the tables have unique global indexes. Half of the seeds are also uneven */
+    RING_SCANS,        /* like RING_UNEVEN, with functions that scan */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

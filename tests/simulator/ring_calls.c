@@ -2,6 +2,7 @@
 #include "ring.h"
 
 #include "engine/execute/prepare.h"
+#include "engine/execute/scan_version.h"
 
 #include <stdarg.h>
 
@@ -197,13 +198,20 @@ static void build_read(const struct ring_request *request, struct ring_call_memo
     const struct ring_call *call = &memory->call;
     uint8_t epoch[PL_RUN_EPOCH_BYTES];
 
-    ring_call_ask_to_read(op, call->account, call->uses_index);
+    if (call->scans)
+        pl_scan_version_ask(op, pl_str(RING_ACCOUNTS_TABLE), call->partition, RING_PARTITIONS);
+    else
+        ring_call_ask_to_read(op, call->account, call->uses_index);
     pl_put_le32(epoch, call->epoch);
     if (call->epoch != 0)
         op->asked.run = (struct pl_asked_run){ pl_arena_copy(&op->arena, pl_bytes(epoch, sizeof epoch)),
                                                call->partition };
     op->asked.consistent = request->kind >= RING_GET;
-    if (op->asked.consistent)
+    if (call->scans && !call->asks_version) {
+        op->asked.read_seed = 0;
+        op->asked.walk.select = PL_SELECT_DEFAULT;
+    }
+    if (op->asked.consistent || call->scans)
         return;
     op->asked.needs_leader = true;
     op->asked.waits_for_locks = call->waits_for_locks;
@@ -221,7 +229,7 @@ bool ring_call_build(const struct replica *replica, struct ring_call_memory *mem
 
     if (table == NULL)
         return false;
-    if (op->name == PL_OP_GET || op->name == PL_OP_QUERY) {
+    if (op->name == PL_OP_GET || op->name == PL_OP_QUERY || op->name == PL_OP_SCAN) {
         build_read(request, memory, op);
         return true;
     }
@@ -256,6 +264,7 @@ void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operati
 {
     memory->call.rc = op->reply.rc;
     memory->call.token_home = op->reply.token_home;
+    memory->call.scan_version = op->reply.count;
     memory->call.stamp_ms = op->reply.stamp_ms;
     if (op->reply.epoch != 0)
         memory->call.epoch = op->reply.epoch;

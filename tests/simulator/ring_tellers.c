@@ -16,6 +16,9 @@ enum {
     BEFORE_TIMEOUTS_MS = PL_CROSS_GROUP_WAIT_MS - 100,
 };
 
+/* The calls of a function that scans. Each round has one for each of its reads. */
+enum { FIRST_ROUND, SCAN_ROUND, LAST_ROUND, ROUNDS };
+
 void ring_tellers_deinit(struct ring *ring)
 {
     for (int i = 0; i < RING_TELLERS; i++)
@@ -29,7 +32,7 @@ static struct ring_request *request_of(struct ring *ring, const struct ring_call
 
 static bool is_read(const struct ring_call *call)
 {
-    return call->name == PL_OP_GET || call->name == PL_OP_QUERY;
+    return call->name == PL_OP_GET || call->name == PL_OP_QUERY || call->name == PL_OP_SCAN;
 }
 
 static bool ends_request(struct ring *ring, const struct ring_call *call)
@@ -145,6 +148,13 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
     teller->sends = 0;
     call->token = (struct pl_token_route){ 0 };
     call->uses_index = ring_chance(ring, 2) == 0 && !ring->has_shared_adds;
+    if (call->scans) {
+        call->name = PL_OP_SCAN;
+        call->asks_version = teller->next_read / call->read_count != SCAN_ROUND;
+        call->account = call->reads[teller->next_read % call->read_count].account;
+        call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
+        return;
+    }
     if (call->is_direct || teller->next_read == call->read_count) {
         call->name = names[request_of(ring, call)->kind];
         call->partition = call->is_direct && !request_of(ring, call)->has_token
@@ -184,6 +194,8 @@ static enum ring_kind choose_kind(struct ring *ring, bool only_reads)
     static const enum ring_kind readers[] = { RING_TRANSACT_GET, RING_TRANSACT_GET, RING_TRANSACT_WRITE,
                                               RING_FUNCTION };
 
+    if (only_reads && ring->has_scans && ring_chance(ring, 2) == 0)
+        return RING_FUNCTION;
     if (only_reads)
         return readers[ring_chance(ring, sizeof readers / sizeof readers[0])];
     if ((ring->has_shared_adds || ring->is_uneven) && ring_chance(ring, 2) == 0)
@@ -193,7 +205,7 @@ static enum ring_kind choose_kind(struct ring *ring, bool only_reads)
 
 static void begin(struct ring *ring, struct ring_teller *teller)
 {
-    bool only_reads = ring_chance(ring, 8) < ring->readers;
+    bool only_reads = ring_chance(ring, 8) < ring->readers + 2U * ring->has_scans;
     struct ring_request *request = ring_history_begin(ring, choose_kind(ring, only_reads));
 
     if (request == NULL)
@@ -209,6 +221,8 @@ static void begin(struct ring *ring, struct ring_teller *teller)
         draw_transaction(ring, request);
     else if (request->kind == RING_FUNCTION || request->kind == RING_STEP)
         draw_function(ring, teller, request);
+    teller->call.scans = ring->has_scans && only_reads && request->kind == RING_FUNCTION;
+    request->has_token &= !teller->call.scans;
     adopt(ring, teller, request);
 }
 
@@ -473,6 +487,32 @@ static void go_on_reading(struct ring *ring, struct ring_teller *teller, const s
     send_later(ring, teller);
 }
 
+/* As node/procedure/one_state.c does. */
+static void go_on_scanning(struct ring *ring, struct ring_teller *teller, const struct ring_call *call)
+{
+    struct ring_request *request = request_of(ring, call);
+    uint64_t *version = &teller->scan_versions[teller->next_read % call->read_count];
+    uint32_t round = teller->next_read++ / call->read_count;
+
+    if (round == FIRST_ROUND)
+        *version = call->scan_version;
+    if (round == SCAN_ROUND)
+        note_read(request, (struct ring_read){ call->account, true }, call->versions);
+    if (round == LAST_ROUND && (*version == 0 || *version != call->scan_version)) {
+        ring->events[RING_OUTDATED_SCANS]++;
+        rest(ring, teller);
+    } else if (teller->next_read < ROUNDS * call->read_count) {
+        choose_call(ring, teller);
+        send_later(ring, teller);
+    } else {
+        request->open_sends++;
+        request->has_succeeded = true;
+        ring_history_decide(ring, request);
+        ring->events[RING_WHOLE_SCANS]++;
+        rest(ring, teller);
+    }
+}
+
 static void succeed(struct ring *ring, struct ring_teller *teller)
 {
     if (request_of(ring, &teller->call)->has_token && ring_chance(ring, 4) == 0)
@@ -531,7 +571,9 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
         return;
     if (follow_pointer(ring, teller, call))
         return;
-    if (call->rc == 0 && !is_last)
+    if (call->rc == 0 && call->scans)
+        go_on_scanning(ring, teller, call);
+    else if (call->rc == 0 && !is_last)
         go_on_reading(ring, teller, call, read_set);
     else if (call->rc == 0)
         succeed(ring, teller);

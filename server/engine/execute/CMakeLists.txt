@@ -34,6 +34,7 @@ add_library(pl_engine_execute STATIC
   region_read.c
   remote_reads.c
   retry.c
+  scan_version.c
   search_hit.c
   search_partitions.c
   shared_lock.c

@@ -6,6 +6,7 @@
 #include "engine/execute/lookup.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/read_set.h"
+#include "engine/execute/scan_version.h"
 #include "engine/records/front.h"
 #include "engine/records/place.h"
 #include "model/expr/cost.h"
@@ -882,8 +883,11 @@ int pl_read(struct pl_read_context *context, struct pl_operation *op)
     /* A page is admitted once, by the first group that reads for it. */
     bool is_admitted = op->asked.is_free || (op->name == PL_OP_SCAN && op->asked.walk.read_bytes > 0);
     const struct pl_index *index = op->name == PL_OP_GET ? NULL : op->plan.index;
-    int rc = is_admitted ? 0 : pl_admission_read(op->plan.table, index, &context->clock, &why);
+    int rc;
 
+    if (pl_scan_version_is_asked(op))
+        return op->reply.rc = pl_scan_version_answer(context, op);
+    rc = is_admitted ? 0 : pl_admission_read(op->plan.table, index, &context->clock, &why);
     if (rc != 0)
         return pl_operation_fail(op, rc, &why);
     rc = op->name == PL_OP_GET ? read_one(context, op) : walk_pages(context, op);

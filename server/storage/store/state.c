@@ -7,6 +7,7 @@
 #include "storage/store/findings.h"
 #include "storage/store/flush.h"
 #include "storage/store/footprint.h"
+#include "storage/store/space_version.h"
 #include "storage/store/store_internal.h"
 
 #include <pthread.h>
@@ -16,6 +17,9 @@
 #define DIRTY_BYTES_DEFAULT (UINT64_C(4) << 20)
 #define SPARE_BYTES_MAX     (UINT64_C(128) << 20)
 #define RELEASE_STEP_BYTES  (UINT64_C(32) << 20)
+
+constexpr size_t SPACE_BYTES = 7; /* partition u16 ▸ kind u8 ▸ id u32 */
+constexpr int SPACE_SLOT_BITS = 13;
 
 struct pl_state {
     struct pl_store *store;
@@ -34,7 +38,19 @@ struct pl_state {
     uint64_t version;           /* what is set now belongs to this version: the published one, or the next */
     struct pl_deleted_ranges deleted;
     _Atomic uint64_t flush_bytes; /* see pl_state_set_flush_bytes() */
+    uint64_t seed;
+    _Atomic uint64_t
+        space_versions[1 << SPACE_SLOT_BITS]; /* of the last change that set a key with this slot */
 };
+
+static size_t space_slot(struct pl_bytes key)
+{
+    uint64_t space = 0;
+
+    if (key.len >= SPACE_BYTES)
+        memcpy(&space, key.data, SPACE_BYTES);
+    return (size_t)((space ^ space >> 29) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - SPACE_SLOT_BITS));
+}
 
 int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out)
 {
@@ -48,6 +64,7 @@ int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed
         return PL_ENOMEM;
     }
     state->store = store;
+    state->seed = seed;
     state->dirty_bytes_max = dirty_bytes_max != 0 ? dirty_bytes_max : DIRTY_BYTES_DEFAULT;
     pthread_mutex_init(&state->lock, NULL);
     pl_deleted_ranges_init(&state->deleted);
@@ -88,6 +105,9 @@ int pl_state_set_many(struct pl_state *state, const struct pl_memtable_entry *en
     int rc = pl_memtable_set_many(state->active, entries, count);
 
     pl_deleted_ranges_note(&state->deleted, entries, count);
+    for (size_t i = 0; i < count; i++)
+        atomic_store_explicit(&state->space_versions[space_slot(entries[i].key)], state->version,
+                              memory_order_release);
     return rc;
 }
 
@@ -380,6 +400,14 @@ void pl_snapshot_pin(struct pl_snapshot *snapshot)
 void pl_snapshot_unpin(struct pl_snapshot *snapshot)
 {
     snapshot->published = &snapshot->state->published;
+}
+
+uint64_t pl_snapshot_space_version(const struct pl_snapshot *snapshot, struct pl_bytes key)
+{
+    const struct pl_state *state = snapshot->state;
+    uint64_t version = atomic_load(&state->space_versions[space_slot(key)]);
+
+    return version > atomic_load(&state->published) ? 0 : (state->seed + version) << 1 | 1;
 }
 
 static inline int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint64_t version,
