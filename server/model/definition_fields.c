@@ -70,12 +70,13 @@ int pl_definition_check_fields(const struct pl_definition_reader *l, const struc
 
     if (at != NULL && pl_definition_is_function(object))
         return pl_definition_wrong(l, at, "expected a table, found a function");
-    for (const cJSON *child = object->child; child != NULL; child = child->next) {
+    for (cJSON *child = object->child, *next; child != NULL; child = next) {
         struct pl_definition_place here = { .outer = at, .name = child->string };
         char list[PL_REASON_MAX / 2];
         size_t len = 0;
         int i = 0;
 
+        next = child->next;
         while (known[i] != NULL && strcmp(known[i], child->string) != 0)
             i++;
         if (known[i] != NULL && (seen & UINT32_C(1) << i) == 0) {
@@ -86,7 +87,11 @@ int pl_definition_check_fields(const struct pl_definition_reader *l, const struc
             return pl_definition_wrong(l, &here, "the field is given twice");
         for (i = 0; known[i] != NULL; i++)
             len += (size_t)snprintf(list + len, sizeof list - len, "%s%s", i > 0 ? ", " : "", known[i]);
-        return pl_definition_wrong(l, &here, "there is no such field; known here are %s", list);
+        pl_definition_wrong(l, &here, "there is no such field; known here are %s", list);
+        if (l->unknown == NULL)
+            return PL_EINVALID;
+        pl_buf_append(l->unknown, l->why, sizeof *l->why);
+        cJSON_Delete(cJSON_DetachItemViaPointer((cJSON *)object, child));
     }
     return 0;
 }

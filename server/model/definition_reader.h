@@ -28,6 +28,7 @@ struct pl_definition_reader {
     struct pl_table *table; /* to be filled in */
     bool functions;         /* the definition may have functions: it is a Lua module's */
     struct pl_reason *why;
+    struct pl_buf *unknown; /* see pl_definition_check_fields(). May be NULL */
 };
 
 /** PL_EINVALID, with the place before the sentence. */
@@ -41,9 +42,18 @@ int pl_definition_expected(const struct pl_definition_reader *l, const struct pl
 /** An empty list is also an object: an empty Lua table may mean either. */
 bool pl_definition_is_object(const cJSON *json);
 
-/** Refuse a field that is not in `known` (a list ended by NULL), and one that is given twice. */
+/**
+ * Refuse a field that is not in `known` (a list ended by NULL), and one that is given twice. If the reader has `unknown`, such a field is
+ * deleted from `object` instead, and the message is appended there as a struct pl_reason.
+ */
 int pl_definition_check_fields(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                                const cJSON *object, const char *const *known);
+
+/** The same for the fields of a table. */
+int pl_definition_check_table_fields(const struct pl_definition_reader *l, const cJSON *object);
+
+/** pl_table_from_json() with a reader that has no table yet. */
+int pl_definition_read_table(struct pl_definition_reader l, const cJSON *definition, struct pl_table **out);
 
 /** A text of 1 to `len_max` bytes. */
 int pl_definition_take_text(const struct pl_definition_reader *l, const struct pl_definition_place *at,

@@ -92,25 +92,19 @@ static int take_trigger_settings(const struct pl_definition_reader *l, const str
     return 0;
 }
 
-/* Either "run", which may be atomic, or "deliver". */
+/* Either "run" or "deliver". */
 static int take_function(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                          const cJSON *json, struct pl_trigger *trigger)
 {
     bool deliver = pl_json_get(json, "deliver") != NULL;
-    struct pl_definition_place function = { .outer = at, .name = deliver ? "deliver" : "run" },
-                               atomic = { .outer = at, .name = "atomic" };
-    int rc = pl_definition_take_bool(l, &atomic, pl_json_get(json, "atomic"), &trigger->atomic);
+    struct pl_definition_place function = { .outer = at, .name = deliver ? "deliver" : "run" };
 
-    if (rc != 0)
-        return rc;
     if (pl_json_get(json, "partial") != NULL || pl_json_get(json, "concurrency") != NULL)
         return pl_definition_wrong(l, at, "partial and concurrency are only for a trigger with lambda");
     if (pl_json_get(json, "wait_for_handler") != NULL)
         return pl_definition_wrong(l, at, "wait_for_handler is only for a trigger with lambda");
     if (deliver && pl_json_get(json, "run") != NULL)
         return pl_definition_wrong(l, &function, "a trigger has either run or deliver, not both");
-    if (deliver && trigger->atomic)
-        return pl_definition_wrong(l, &atomic, "only run can be atomic; deliver runs at least once");
     if (deliver && (pl_json_get(json, "batch") != NULL || trigger->batch_window_ms != 0))
         return pl_definition_wrong(l, &function,
                                    "it gets one record at a time: remove batch and batch_window_ms");
@@ -133,9 +127,8 @@ static int take_lambda(const struct pl_definition_reader *l, const struct pl_def
 
     if (!l->functions)
         return pl_definition_wrong(l, &lambda, "only a Lua module can define a trigger");
-    if (pl_json_get(json, "run") != NULL || pl_json_get(json, "deliver") != NULL ||
-        pl_json_get(json, "atomic") != NULL)
-        return pl_definition_wrong(l, &lambda, "a trigger with lambda has no run, deliver or atomic");
+    if (pl_json_get(json, "run") != NULL || pl_json_get(json, "deliver") != NULL)
+        return pl_definition_wrong(l, &lambda, "a trigger with lambda has no run or deliver");
     if (trigger->on_conflict)
         return pl_definition_wrong(l, &lambda, "Lambda's records have no event for a conflict");
     trigger->url =
@@ -197,11 +190,11 @@ static int take_regions(const struct pl_definition_reader *l, const struct pl_de
 static int take_trigger(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
 {
-    static const char *const known[] = { "on",          "batch",   "batch_window_ms",  "retries",
-                                         "max_age_s",   "max_age", "parallel",         "filter",
-                                         "run",         "deliver", "paused",           "atomic",
-                                         "from",        "region",  "lambda",           "partial",
-                                         "concurrency", "ordered", "wait_for_handler", NULL };
+    static const char *const known[] = {
+        "on",      "batch",       "batch_window_ms", "retries",          "max_age_s", "max_age", "parallel",
+        "filter",  "run",         "deliver",         "paused",           "from",      "region",  "lambda",
+        "partial", "concurrency", "ordered",         "wait_for_handler", NULL
+    };
     struct pl_definition_place paused = { .outer = at, .name = "paused" },
                                filter = { .outer = at, .name = "filter" };
     int rc;
@@ -211,6 +204,9 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
     if (!cJSON_IsObject(json))
         return pl_definition_expected(
             l, at, "an object with the trigger's function under \"run\", or \"drop\"", json);
+    /* The descriptions of 0.7.0, as in its backups, can have this flag, which had no effect. */
+    if (l->functions && l->unknown == NULL)
+        cJSON_DeleteItemFromObjectCaseSensitive((cJSON *)json, "atomic");
     rc = pl_definition_check_fields(l, at, json, known);
     if (rc == 0)
         rc = pl_definition_take_text(l, at, json->string, PL_TABLE_NAME_MAX, &trigger->name);

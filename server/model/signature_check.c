@@ -132,6 +132,25 @@ static int check_range(const struct walk *w, const struct path *path, const stru
                   found);
 }
 
+/* Lua's integers wrap around at 64 bits, which a product of two such arguments cannot reach. */
+static int check_default_bounds(const struct walk *w, const struct path *path,
+                                const struct pl_value_type *type, struct pl_value value)
+{
+    char found[PL_NUMBER_TEXT_MAX];
+    struct pl_number number, min, max;
+    bool is_low;
+
+    pl_value_number(value, &number);
+    pl_number_from_int64(INT32_MIN, &min);
+    pl_number_from_int64(INT32_MAX, &max);
+    is_low = type->min == NULL && pl_number_compare(&number, &min) < 0;
+    if (!is_low && (type->max != NULL || pl_number_compare(&number, &max) <= 0))
+        return 0;
+    pl_number_format(&number, found);
+    return refuse(w, path, "must be at %s %d, but it is %s: declare %s to allow more",
+                  is_low ? "least" : "most", is_low ? INT32_MIN : INT32_MAX, found, is_low ? "min" : "max");
+}
+
 /* It walks the map and not the fields, so that many small maps cost little however many fields are optional. */
 static int check_map(struct walk *w, const struct path *path, const struct pl_value_type *type,
                      struct pl_bytes map)
@@ -190,6 +209,9 @@ static int check_value(struct walk *w, const struct path *path, const struct pl_
         return refuse_choice(w, path, type);
     if (type->is_integer || type->min != NULL || type->max != NULL)
         rc = check_range(w, path, type, value);
+    if (rc == 0 && type->is_integer && type->choices == NULL && !w->is_result &&
+        (type->min == NULL || type->max == NULL))
+        rc = check_default_bounds(w, path, type, value);
     if (rc != 0 || (type->of == NULL && type->fields == NULL))
         return rc;
     return value.type == PL_TYPE_L && type->of != NULL ? check_list(w, path, type->of, value.payload)

@@ -204,7 +204,6 @@ struct pl_trigger {
     bool deliver;      /* its function is `deliver`, a task that may use the network, instead of `run` */
     bool paused;       /* it does not run, and keeps its position in the stream */
     bool is_omitted;   /* by its module. Then it is paused (engine/catalog/schema_triggers.h) */
-    bool atomic;       /* it has no effect, and is only stored for 0.6.0 */
     bool is_unordered; /* a record that `deliver` fails on is retried apart from the others */
 
     /* For `lambda`, which is a kind of `deliver`. */
@@ -364,7 +363,7 @@ enum {
  *       "dynamodb": {...},
  *       "triggers": { "welcome": { "on": ["insert"], "batch": 100, "run": {"$function":true} } } }
  *
- * A trigger also takes "batch_window_ms", "retries", "max_age_s", "parallel", "paused", "atomic" and
+ * A trigger also takes "batch_window_ms", "retries", "max_age_s", "parallel", "paused" and
  * "filter": {"$function":true}, and "deliver" instead of "run"; "on" is all three when absent. "stream": false
  * is no stream. For global tables there are "regions": ["us-east-1","eu-west-1"], and in a trigger "from": "all" or
  * "here", "region" and the event "conflict". In "Name:T" the type is what follows the last colon.

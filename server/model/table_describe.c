@@ -163,7 +163,6 @@ static void add_trigger(cJSON *json, const struct pl_trigger *trigger)
     pl_json_add_number(json, "max_age_s", (double)trigger->max_age_s);
     pl_json_add_number(json, "parallel", trigger->parallel);
     pl_json_add_if_true(json, "paused", trigger->paused);
-    pl_json_add_if_true(json, "atomic", trigger->atomic);
     if (trigger->is_unordered)
         pl_json_add_bool(json, "ordered", false);
     if (trigger->has_filter)

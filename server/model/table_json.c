@@ -285,13 +285,18 @@ static int take_table_of_sessions(const struct pl_definition_reader *l, const cJ
     return rc;
 }
 
+int pl_definition_check_table_fields(const struct pl_definition_reader *l, const cJSON *object)
+{
+    return pl_definition_check_fields(l, NULL, object, field_names);
+}
+
 static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place protection = { .name = "deletion_protection" };
     struct pl_table *table = l->table;
     int rc;
 
-    rc = pl_definition_check_fields(l, NULL, json, field_names);
+    rc = pl_definition_check_table_fields(l, json);
     if (rc == 0)
         rc = take_name(l, pl_json_get(json, "table"));
     if (rc == 0)
@@ -330,13 +335,12 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
     return rc;
 }
 
-int pl_table_from_json(const cJSON *definition, bool functions, struct pl_table **out, struct pl_reason *why)
+int pl_definition_read_table(struct pl_definition_reader l, const cJSON *definition, struct pl_table **out)
 {
-    struct pl_definition_reader l = { .functions = functions, .why = why };
     int rc;
 
     if (!cJSON_IsObject(definition))
-        return pl_reason_set(why, PL_EINVALID, "expected an object with the table's definition");
+        return pl_reason_set(l.why, PL_EINVALID, "expected an object with the table's definition");
     l.table = calloc(1, sizeof *l.table);
     if (l.table == NULL)
         return PL_ENOMEM;
@@ -350,6 +354,12 @@ int pl_table_from_json(const cJSON *definition, bool functions, struct pl_table 
     pl_table_mark_optional(l.table);
     *out = l.table;
     return 0;
+}
+
+int pl_table_from_json(const cJSON *definition, bool functions, struct pl_table **out, struct pl_reason *why)
+{
+    return pl_definition_read_table((struct pl_definition_reader){ .functions = functions, .why = why },
+                                    definition, out);
 }
 
 enum { TEXT_MAX = 1024 * 1024 };

@@ -71,7 +71,7 @@ enum {
     HAS_FILTER = 8,
     DELIVER = 16,
     PAUSED = 32,
-    ATOMIC = 64,
+    UNUSED_FLAG = 64, /* 0.7.0 was the last to write it */
     LAMBDA = 128
 };
 enum { PROTECTED = 1, HOLDS_SESSIONS = 2 };
@@ -247,8 +247,6 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
         flags |= DELIVER;
     if (trigger->paused)
         flags |= PAUSED;
-    if (trigger->atomic)
-        flags |= ATOMIC;
     if (trigger->is_lambda)
         flags |= LAMBDA;
     put_text(out, trigger->name);
@@ -640,7 +638,6 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->has_filter = (flags & HAS_FILTER) != 0;
     trigger->deliver = (flags & DELIVER) != 0;
     trigger->paused = (flags & PAUSED) != 0;
-    trigger->atomic = (flags & ATOMIC) != 0;
     trigger->batch = take_u32(d);
     trigger->batch_window_ms = take_u32(d);
     trigger->retries = (int64_t)take_u64(d);

@@ -15,7 +15,6 @@ return {
   triggers = {
     -- It adds differences, so a record that is lost or repeated leaves a wrong total.
     add_up = {
-      atomic = true,
       run = function(records, db)
         for _, record in ipairs(records) do
           local difference = (record.new and record.new.Money or 0) - (record.old and record.old.Money or 0)

@@ -227,7 +227,7 @@ describe("a text index #direct", function()
   end)
 
   describe("during a migration", function()
-    local MODULE = [[return { edition = 2027, table = "Notes", partition_key = "Id:N",
+    local MODULE = [[return { table = "Notes", partition_key = "Id:N",
       indexes = { ByText = { text = { "Body" } } }, migrations = { %s },
       procedures = { find = function(db, args)
         local hits, cursor = db:search("Notes/ByText", "tea", args)

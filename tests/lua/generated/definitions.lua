@@ -76,7 +76,6 @@ local TRIGGER = {
   max_age_s = without("deliver", "86400"),
   max_age = without("max_age_s", "86400"),
   ordered = with("deliver", "false"),
-  atomic = with("run", "true"),
   parallel = { "2", "10" },
   from = { '"here"', '"all"' },
   region = "site.region",
@@ -150,7 +149,6 @@ local function own(generator)
 end
 
 local TABLE = {
-  edition = always(function(t) return t.id % 3 == 1 and "2027" end),
   sessions = own "false", -- it would fix the keys, so only the module of suite.lua has it
   attach = function(t) return t.id == 2 and "true" end,
   partition_key = always(own '"P:S"'),

@@ -108,7 +108,6 @@ local function leave_out_later_fields(db)
   for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).page = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.jobs or {}).zoned = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).typed = nil end
-  for _, subject in ipairs(db.subjects) do subject.definition.edition = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByText = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByLogin = nil end
   if release.version_of(db.program) ~= "0.3.0" then return end

@@ -312,7 +312,7 @@ add { name = "restoring tables to a time #long", uses = "restore RECOVERY",
 -- ---- copies of tables ----
 
 local OF_SOURCE = { " jobs", " procedures", " attach$", ": the backlog$", ": a dead letter$", "stream: an earlier",
-  "recovery_days: an earlier", " edition$", does_not_apply = "it stays with the source table" }
+  "recovery_days: an earlier", does_not_apply = "it stays with the source table" }
 
 --- Copy each table, and let the probes use the copies.
 local function copy_tables(db, copy)

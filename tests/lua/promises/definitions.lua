@@ -72,7 +72,7 @@ local function triggers(form)
     aging = { max_age_s = 3600, first = FAIL },
     aging_too = { max_age = 3600, first = FAIL },
     slots = { parallel = 4, first = FAIL },
-    large = { atomic = true, retries = 0,
+    large = { retries = 0,
       first = "for i = 1, 10001 do db:put('Seen', { Who = 'large', What = NAME .. i }) end" },
     hook = { deliver = webhook "hook" },
     unordered = { deliver = webhook "unordered", ordered = false },
@@ -157,13 +157,11 @@ end
 function MAKERS.Staff(form)
   local items = {}
   for i = 1, 8 do items[i] = { Org = "firm" .. i, Id = "ada", Mail = "ada@example.org", Login = "ada" .. i } end
-  return { sort_key = "Id:S", deletion_protection = true, edition = 2027,
+  return { sort_key = "Id:S", deletion_protection = true,
     procedures = { double = doubling(),
       who = { callers = "signed_in", args = {}, run = code "function(db) return db.caller.id end" },
       page = { callers = "anyone", route = ("GET /staff/%s"):format(form), run = code "function() return {} end" },
-      careless = code [[function(db)
-      db:delete("Seen", { Who = "nobody", What = "nothing" }, { condition = "attribute_exists(Who)" })
-    end]] },
+    },
     indexes = { ByMail = { sort_key = "Mail:S", unique = true, project = "keys_only" },
       ByLogin = { partition_key = "Login:S", unique = true, project = "keys_only" } } }, items
 end
@@ -235,7 +233,7 @@ local function to_lua(value)
 end
 
 local ATTACHED = { attach = true, before_write = true, conditions = true, triggers = true, jobs = true,
-  procedures = true, migrations = true, edition = true }
+  procedures = true, migrations = true }
 
 --- The source of a table's module. Jobs and procedures get the prefix TABLE_, because all modules share their names.
 ---@param subject Subject

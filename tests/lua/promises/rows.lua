@@ -79,9 +79,6 @@ add("conditions", function(db, name)
   db.here:refuses("ConditionalCheckFailed", 'PUT %s {"Org":"a","Id":"a"} IF @agreed {"agreed":false}', name)
 end, { is_guard = true })
 
-add("edition", function(db, name) db.here:refuses("ConditionalCheckFailed", "CALL %s_careless", name) end,
-  { spoil = rewritten("procedures.careless", "condition =", 'on_failure = "RETURN", %0') })
-
 add("attach", function(db, name) db.here:must("ALTER %s {}", name) end, { spoil = function(db, name)
   db.subjects[name].form, db.subjects[name].definition.attach = "module", nil
   db:reload()
@@ -435,7 +432,7 @@ add("triggers.slots.parallel", function(db, name)
   soon(function() assert(stats(db, name, "slots").waiting > 8, "no more slots wait than there are shards") end)
 end)
 
-add("triggers.large.atomic", function(db, name)
+add("triggers.large.run", function(db, name)
   put(db, name, "large", "new")
   dead_letter(db, name, "large", "new")
 end, { spoil = rewritten("triggers.large.run", "10001", "1") })

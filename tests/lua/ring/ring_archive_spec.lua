@@ -15,7 +15,7 @@ local MODULES = {
   transfers = [[return {
     table = "Transfers", partition_key = "Id:S", stream = "new_image",
     indexes = { ByFrom = { partition_key = "From:N" } },
-    triggers = { count = { on = { "insert" }, atomic = true, run = function(records, db)
+    triggers = { count = { on = { "insert" }, run = function(records, db)
       for _, record in ipairs(records) do db:update("Counts", { Id = record.new.From }, "ADD N 1") end
     end } },
   }]],

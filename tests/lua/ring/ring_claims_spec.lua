@@ -10,7 +10,7 @@ local PAIRS = 8 -- so that some items and values are in different groups, and so
 local STEPS = os.getenv "PL_QUICK" and 150 or 1500
 
 local MODULES = {
-  ["users.lua"] = [[return { edition = 2027, table = "Users", partition_key = "Id:N", ttl = "Ends",
+  ["users.lua"] = [[return { table = "Users", partition_key = "Id:N", ttl = "Ends",
     indexes = {
       BySeat = { partition_key = "Seat:N", unique = true },
       ByPlace = { partition_key = { "Room:S", "Floor:N" }, sort_key = "Desk:S", unique = true, project = "keys_only" },
@@ -27,12 +27,12 @@ local MODULES = {
       if not owner then db:put("Users", { Id = args.id, Seat = args.seat }) end
       return owner and owner.Id or args.id
     end } }]],
-  ["codes.lua"] = [[return { edition = 2027, table = "Codes", partition_key = "Id:N",
+  ["codes.lua"] = [[return { table = "Codes", partition_key = "Id:N",
     indexes = { ByCode = { partition_key = "Code:N", unique = true } },
     before_write = function(_, new)
       return new and { Id = new.Id, Code = new.Code or math.random(1 << 40) } or true
     end }]],
-  ["orders.lua"] = [[return { edition = 2027, table = "Orders", partition_key = "Id:N", stream = "new_image",
+  ["orders.lua"] = [[return { table = "Orders", partition_key = "Id:N", stream = "new_image",
     triggers = { seat = { batch = 1, retries = 0, run = function(records, db)
       for _, record in ipairs(records) do db:put("Users", { Id = record.new.Id, Seat = record.new.Seat }) end
     end } } }]],

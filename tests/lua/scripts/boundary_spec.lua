@@ -196,10 +196,10 @@ describe("at the boundary between Lua and the engine,", function()
     assert(db:put("Lists", { P = 1, L = list }))
   end)
 
-  it("# of a map's view is its count in an own file, with a warning", function()
-    says("main.lua:1: # counts the attributes of a read-only map", warnings_of(
-      "return { table = 'Maps', partition_key = 'P:N', before_write = function(_, new) return #new == 2 end }",
-      "assert(db:put('Maps', { P = 1, A = 1 }))"))
+  it("# of a map's view is an error in an own file", function()
+    local db <close> = assert(perilune.open { memory = true, log = "off", scripts = scratch.scripts { ["main.lua"] =
+      "return { table = 'Maps', partition_key = 'P:N', before_write = function(_, new) return #new == 2 end }" } })
+    says("main.lua:1: # does not count the attributes of a map", select(2, db:put("Maps", { P = 1, A = 1 })))
   end)
 
   it("a rock may probe arguments, records, pages, items and db, but an own file may not", function()
@@ -301,7 +301,6 @@ describe("a definition", function()
   end
 
   for field, definition in pairs {
-    edition = "inherit(function(_, name) return name == 'edition' and 2027 or nil end, { OWN })",
     ["conditions.no"] = "{ OWN, conditions = inherit { no = refuse } }",
     ["procedures.p"] = "{ procedures = inherit(inherit { p = refuse }) }",
   } do
@@ -357,7 +356,7 @@ describe("a definition", function()
       local known = assert(why:match "known here are( .*)", why) .. ","
       local output = mistakes_of(("local KNOWN = %q "):format(known) .. text:format "")
       for name in known:gmatch "[%a_]+" do
-        if not part:match "%%s(.-)}%)":find(name .. " =") and name ~= "atomic" then
+        if not part:match "%%s(.-)}%)":find(name .. " =") then
           says("." .. name .. " is inherited", output)
         end
       end

@@ -197,7 +197,8 @@ for _, kind in ipairs(deployments.KINDS) do
       scratch.write_scripts(at.scripts, module("Tried", TRIGGER))
       assert.matches("passed the migration double, which this module lacks", (select(2, db:check_reload())))
       assert.matches("double was edited", check((DOUBLE:format(""):gsub("%* 2", "* 3"))))
-      for _ = 1, 2 do assert.matches("likely mistake", check(DOUBLE:format "", 'ttl = Until')) end
+      local likely = "procedures = setmetatable({}, { __index = { p = print } })"
+      for _ = 1, 2 do assert.matches("likely mistake", check(DOUBLE:format "", likely)) end
       assert.are.equal("{}", check(DOUBLE:format "", " "))
     end)
 

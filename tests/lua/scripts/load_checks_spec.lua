@@ -26,9 +26,26 @@ local CORRECT = {
   { mistaken.index "project = function(item) return { X = item.Xs, Tag = item.Note } end" },
   { mistaken.index "project = function(item) for _, item in ipairs(item.L) do return { X = item.Titel } end end" },
   { "indexes = { ByTag = { partition_key = 'Label:S', project = function(i) return { Label = i.Labels[1] } end } }" },
-  { mistaken.trigger "atomic = true, filter = function(r) return r.new.event == 'INSERT' end, run = print" },
+  { mistaken.trigger "filter = function(r) return r.new.event == 'INSERT' end, run = print" },
   { mistaken.trigger "run = function(_, db) for _, r in ipairs(db:get().L) do print(r.event == 'start') end end" },
-  { mistaken.procedure "{ n = { type = 'N', integer = true, min = 0, max = 9 } }" },
+  { "before_write = function(old) return not old end" },
+  { "before_write = function(row) return not (row and row.Locked) end" },
+  { "before_write = function(stored) return stored or true end" },
+  { "before_write = function(item, new) return new or item.Free end" },
+  { "before_write = H.check", top = "local H = {} function H:check(new) return new or true end" },
+  { "procedures = { p = H.p }", top = "local H = {} function H:p(args) return self:get('T', args) end" },
+  { "procedures = { p = walk }", top = "local function walk(db, args, depth) return depth or walk(db, args, 1) end" },
+  { "procedures = { p = function(args) return 1 end }" },
+  { mistaken.index "project = function(item) error(item.P) end" },
+  { "", top = "local compat = { unpack = unpack, jit }" },
+  { "", top = "local function f(a) local sign = perilune.decimal(a) > 0 and 1 or 0 return sign == 1 end" },
+  { "", top = "local function f(a, n) if a then n = perilune.decimal(a) else return n == 0 end end" },
+  { "", top = "local function f(t, n) t.n = perilune.decimal(t.a) return n == 0 end" },
+  { "", top = "local function f(a) local n = perilune.decimal(a) for _, n in ipairs(a) do print(n == 0) end end" },
+  { "", top = "local function f(a) local n = perilune.decimal(a) return n == 2 * n or n:tonumber() == 0 end" },
+  { mistaken.trigger "run = function(all) print(is_gone(all[1].new)) end",
+    top = "local function is_gone(record) return record.event == 'delete' end" },
+  { mistaken.procedure "{ n = { type = 'N', integer = true } }" },
   { mistaken.procedure "{ n = { type = 'N', integer = true, one_of = { 1, 2 } } }" },
   { mistaken.procedure "{}, result = { type = 'N', integer = true }" },
   { "jobs = { j = setmetatable({ run = print }, { __index = { name = 'Job', paused = false } }) }" },
@@ -64,8 +81,8 @@ describe("a check at load #direct", function()
     end
     has("takes no duration", refusal { ttl = "30d" })
     has("attributes is inherited", refusal({}, { attributes = { A = "S" } }))
-    has("needs both min and max",
-      refusal { procedures = { p = { args = { n = { type = "N", integer = true } }, run = print } } })
+    has("parameter 1 is named args", refusal { procedures = { p = function(args) return args end } })
+    has("edition: there is no such field", refusal { edition = 2027 })
     assert.is_nil(db:describe "Things")
   end)
 
@@ -159,26 +176,6 @@ describe("perilune check --scripts", function()
         { filter = "Sold < #seats" }, { filter = "Sold < " .. 5 },
         { condition = "owner", on_failure = "RETURN" } }]=] })
     assert.are.same({ 1, "2 3 4 " }, { code, (said:gsub("lib/b.lua:(%d)[^\n]*\n", "%1 "):match "^[%d ]*") })
-  end)
-
-  it("notes the lines that may fail at run time, which are no mistakes", function()
-    local said, code = check(scratch.scripts {
-      ["a.lua"] = [[return { table = "Things", partition_key = "P:S", sort_key = "K:S",
-      stream = "keys_only", indexes = { ByA = { partition_key = "A:S" }, ByB = { sort_key = "B:S" } },
-      triggers = { t = { run = function(_, db)
-        db:scan "Things"
-        db:query("Things/ByA", {})
-        db:query("Things/ByB", {}) db:scan("Things", { unvalidated = true })
-        db:put("Things", {}, { condition = "attribute_exists(P)" })
-        db:put("Things", {}, { condition = "attribute_exists(P)", on_failure = "RETURN" })
-      end } },
-      procedures = { p = { result = { type = "M", fields = { A = "S" } },
-        run = function(db) db:scan "Things" end } } }]] })
-    local lines = {}
-    for line in said:gmatch "note: a.lua:(%d+)" do lines[#lines + 1] = tonumber(line) end
-    table.sort(lines)
-    assert.are.same({ 0, { 4, 5, 7, 10 } }, { code, lines })
-    assert.does_not.match("No mistakes", said)
   end)
 
   it("fails for a folder without modules, such as the one above them", function()

@@ -209,7 +209,7 @@ describe("the log", function()
         list = { run = function(record) return record.new or true end },
         global = { run = function() count = 1 end },
         read = { run = function(_, db) db:get("Things", { p = "a" }) end },
-        swapped = { run = function(_, records) for _ in ipairs(records) do end end },
+        swapped = { run = function(_, changes) for _ in ipairs(changes) do end end },
         method = { run = function(_, db) return db.Price or true end },
         fails = { run = function(records) total(records[1]) end },
       } }]] }

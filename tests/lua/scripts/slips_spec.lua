@@ -69,41 +69,15 @@ local ERRORS = {
 
 -- The fields, and the warning after the file's name. With `call`, it comes from running the procedure of that name.
 local WARNINGS = {
-  { "ttl = ExpiresAt", "2: the variable ExpiresAt is nil here" },
-  { "before_write = function(new, old) return old end", "2: parameter 1 is named new" },
-  { "before_write = function(item) return item end", "2: parameter 1 is named item" },
-  { "before_write = function(old, new, db) return new end", "2: parameter 3 is named db" },
-  { "before_write = H.check", "1: parameter 1 is named self", top = "local H = {} function H:check() end" },
   { "before_write = function(_, new) local c = perilune.copy(new) c.V = c.V:lower() return c.V ~= '' end",
     "2: the changes to the copy c are not stored" },
-  { trigger "filter = function(...) return is_new(...) end, run = print", "1: a record's event is never",
-    top = "local function is_new(record) return record.event == 'INSERT' end" },
-  { "conditions = { owner = owner }", "2: the variable owner is nil here" },
-  { "conditions = { c = function(old, args) return true end }", "2: parameter 2 is named args" },
-  { "conditions = { c = function() local _ = 1 end }", "2: a condition(old, new, args) has no return statement" },
-  { index "project = { 'A:S' }", '2: indexes.ByX.project names one attribute "A:S"' },
-  { index "project = { 'keys_only' }", '2: indexes.ByX.project names one attribute "keys_only"' },
-  { index "project = function(item) local _ = item end", "2: project(item) has no return statement" },
-  { trigger "paused = True, run = print", "2: the variable True is nil here" },
-  { trigger "filter = function(r) local _ = r end, run = print", "2: filter(record) has no return statement" },
-  { trigger "filter = function(old, new) return new end, run = print", "2: parameter 2 is named new" },
-  { trigger "run = function(db, records) end", "2: parameter 1 is named db" },
-  { trigger "run = function(records, db, http) end", "2: parameter 3 is named http" },
-  { trigger "deliver = function(record, http) end", "2: parameter 2 is named http" },
-  { "jobs = { j = { cron = '@yearly', run = function(db, due) end } }", "2: parameter 2 is named due" },
-  { "procedures = { a = function(args) end }", "2: parameter 1 is named args" },
-  { "procedures = { b = function(db, from, to) end }", "2: parameter 3 is named to" },
   { "procedures = { f = function() return 1, 2 end }", "2: only the first result", call = "f", reply = "1\n" },
   { "procedures = { g = function(_, args) local _ = args.amout end }",
     "2: the field amout is nil, but there is a field amount", call = 'g {"amount":1}' },
   { "procedures = { h = function(_, args) local _ = args.userId end }",
     "2: the field userId is nil, but there is a field user_id", call = 'h {"user_id":1}' },
-  { "procedures = { i = function(db) db:put('Things1', { P = 'i', Price = 1 }) "
-    .. "local _ = db:get('Things1', { P = 'i' }).Pirce end }", "2: the field Pirce is nil, but there is", call = "i" },
-  { "migrations = { { name = 'm', run = function(db, item) end } }", "2: parameter 2 is named item" },
-  { "procedures = { m = function(_, a) return perilune.decimal(a.n) == 1 end }", "2: a decimal never equals" },
-  { "procedures = { n = function(_, a) local d = perilune.decimal '0' d = d + a.n return d ~= 0 end }",
-    "2: a decimal never equals" },
+  { "procedures = { i = function(db) db:put('Things5', { P = 'i', Price = 1 }) "
+    .. "local _ = db:get('Things5', { P = 'i' }).Pirce end }", "2: the field Pirce is nil, but there is", call = "i" },
 }
 
 -- Much like the mistakes above, but correct.

@@ -34,7 +34,7 @@ local function files(index, migration)
     local procedure = case[1] and ('%s = function(db) db:put("Notes", { Id = "lost" }) %s end'):format(name, case[1])
     made[name .. ".lua"] = ([[local NAME, HANDLED = %q, { on_failure = "RETURN" }
       local function job(run) return { retries = 0, run = run } end
-      return { edition = 2027, procedures = { %s }, jobs = {
+      return { procedures = { %s }, jobs = {
         [NAME .. "_caught"] = job(function(db)
           db:put("Notes", { Id = NAME, Why = select(2, pcall(db.call, db, NAME, {}, HANDLED)) })
         end),

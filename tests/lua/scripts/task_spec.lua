@@ -316,7 +316,6 @@ it("a bad definition or setting is refused at the start", function()
   end
   for fields, expected in pairs {
     ["triggers = { t = { run = print, deliver = print } }"] = "either run or deliver",
-    ["triggers = { t = { atomic = true, deliver = print } }"] = "only run can be atomic",
     ["triggers = { t = { batch = 5, deliver = print } }"] = "one record at a time",
     ["triggers = { t = { paused = 1, deliver = print } }"] = "triggers.t.paused",
     ['jobs = { j = { cron = "0 24 * * *", run = print } }'] = 'jobs.j.cron: "24" is not a valid hour',

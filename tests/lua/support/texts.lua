@@ -5,7 +5,7 @@ local texts = {}
 texts.__index = texts
 
 local MODULE = [[
-return { edition = 2027, table = "Docs", partition_key = "Org:S", sort_key = "No:S", %s
+return { table = "Docs", partition_key = "Org:S", sort_key = "No:S", %s
   indexes = {
     All = { text = { Title = %d, Body = 1 }, filters = { "State:S", "Year:N", "At:N" } },
     Own = { text = { Title = %d, Body = 1 }, partition_key = "Org:S" },

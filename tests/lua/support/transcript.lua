@@ -64,7 +64,7 @@ local function read(path)
   for line in io.lines(path) do
     local sign, text = line:match "^([@>~<]) (.*)$"
     if sign == "<" then
-      table.insert(steps[#steps].answer, text)
+      table.insert(steps[#steps].answer, (text:gsub(',"atomic":true', ""))) -- 0.7.0 was the last to describe that flag
     else
       steps[#steps + 1] = { sign = sign, text = text, answer = {} }
     end

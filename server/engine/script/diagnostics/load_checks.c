@@ -3,9 +3,10 @@
 
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/spelling.h"
+#include "engine/script/modules/inheritance.h"
 #include "engine/script/modules/require.h"
 #include "engine/script/modules/source.h"
-#include "model/signature.h"
+#include "engine/script/sandbox/environment.h"
 
 #include <lauxlib.h>
 #include <stdarg.h>
@@ -13,7 +14,7 @@
 
 #define NAME(bytes) (int)((bytes).len < NAME_SHOWN_MAX ? (bytes).len : NAME_SHOWN_MAX), (bytes).data
 
-enum { NAME_SHOWN_MAX = 64 };
+enum { NAME_SHOWN_MAX = 64, FOLLOWED_CALLS = 2 };
 
 struct checks {
     lua_State *L;
@@ -119,11 +120,11 @@ static bool next_use(struct uses *u)
     return false;
 }
 
-/* Pop a value. If it is a function from an own file, begin a walk over the uses of its first parameter. */
-static bool take_function(struct checks *c, struct uses *out)
+/* Pop a value. If it is a function from an own file, begin a walk over the uses of its parameter at `place`, from 0. */
+static bool take_parameter(struct checks *c, int place, struct uses *out)
 {
     const struct pl_lua_files *files = pl_require_files(c->L);
-    const char *parameter = lua_isfunction(c->L, -1) ? lua_getlocal(c->L, NULL, 1) : NULL;
+    const char *parameter = lua_isfunction(c->L, -1) ? lua_getlocal(c->L, NULL, place + 1) : NULL;
     struct pl_source_scan *s = &out->scan;
     const char *counted;
     lua_Debug function;
@@ -151,11 +152,196 @@ static bool take_function(struct checks *c, struct uses *out)
         if (out->depth != 0)
             return false; /* the line has two such functions */
         *s = at;
-        enter_parameters(s);
         out->variable = pl_str(parameter);
+        for (enter_parameters(s); !pl_bytes_equal(s->token, out->variable) && pl_source_scan_next(s);)
+            continue;
         out->depth = s->depth;
     }
     return out->depth != 0;
+}
+
+static bool take_function(struct checks *c, struct uses *out)
+{
+    return take_parameter(c, 0, out);
+}
+
+/* Whether the rest of the scope has one of the `words`, or else the variable. */
+static bool mentions(struct uses u, const char *words)
+{
+    while (pl_source_scan_next(&u.scan) && u.scan.depth >= u.depth)
+        if (words != NULL ? pl_source_is_among(u.scan.token, words)
+                          : pl_bytes_equal(u.scan.token, u.variable))
+            return true;
+    return false;
+}
+
+/* ---- parameters and results ------------------------------------------------------------------------- */
+
+enum { PARAMETERS_MAX = 3 };
+
+/* The function of each member of `collection`, or else the module's own. A member may be that function, or have it as `field`. */
+static const struct signature {
+    const char *collection, *field;
+    const char *shown;
+    const char *parameters[PARAMETERS_MAX]; /* their usual names */
+    bool needs_result;
+} signatures[] = {
+    { NULL, "before_write", "before_write(old, new)", { "old", "new" }, false },
+    { "conditions", "", "a condition(old, new, args)", { "old", "new", "args" }, true },
+    { "indexes", "project", "project(item)", { "item" }, true },
+    { "triggers", "filter", "filter(record)", { "record" }, true },
+    { "triggers", "run", "run(records, db)", { "records", "db" }, false },
+    { "triggers", "deliver", "deliver(record, db, http)", { "record", "db", "http" }, false },
+    { "procedures", "run", "a procedure(db, args)", { "db", "args" }, false },
+    { "migrations", "run", "run(item)", { "item" }, false },
+    { "jobs", "run", "run(db, http, due)", { "db", "http", "due" }, false },
+};
+
+static bool is_surplus(const struct signature *signature, int place)
+{
+    return place >= PARAMETERS_MAX || signature->parameters[place] == NULL;
+}
+
+static bool is_misplaced(const struct signature *signature, int place, const char *name)
+{
+    for (int i = 0; !is_surplus(signature, i); i++)
+        if (strcmp(name, signature->parameters[i]) == 0)
+            return i != place;
+    return is_surplus(signature, place) && pl_source_is_among(pl_str(name), " old new db args http ");
+}
+
+/* Only the server calls a function that is the value of a field, if the file never uses that field. `u` is of a parameter. */
+static bool has_no_other_caller(struct uses u)
+{
+    struct pl_bytes field = pl_str(""), assigned = field;
+    struct pl_source_scan s = pl_source_scan_begin(u.file->text);
+
+    while (pl_source_scan_next(&s) && s.token.data < u.scan.token.data)
+        if (pl_source_is_among(s.before, " { , ; ") && pl_source_is_among(s.after, " = "))
+            assigned = s.token;
+        else if (pl_source_is_among(s.token, " function "))
+            field = pl_source_is_among(s.before, " = ") ? assigned : pl_str("");
+        else if (!pl_source_is_among(s.token, " = "))
+            assigned = pl_str("");
+    for (s = pl_source_scan_begin(u.file->text); field.len > 0 && pl_source_scan_next(&s);)
+        if (pl_bytes_equal(s.token, field) && pl_source_is_among(s.before, " . "))
+            return false;
+    return field.len > 0;
+}
+
+/* The only parameter of a hook is the stored item. To return or copy it undoes the write. */
+static bool is_taken_for_new(const char *name, struct uses u)
+{
+    static const char *const stems[] = { "old", "prev", "before", "exist", "stored", "current" };
+
+    for (size_t i = 0; i < sizeof stems / sizeof stems[0]; i++)
+        if (strcasestr(name, stems[i]) != NULL)
+            return false;
+    while (pl_source_scan_next(&u.scan) && u.scan.depth >= u.depth) {
+        struct pl_source_scan s = u.scan;
+
+        if ((pl_source_is_among(s.token, " return ") ||
+             (pl_source_is_among(s.token, " copy ") && pl_source_take(&s, PL_TOKENS(" ( ")))) &&
+            pl_source_take(&s, PL_TOKENS("")) && pl_bytes_equal(s.token, u.variable) &&
+            !pl_source_is_among(s.after, " . [ == ~= and "))
+            return true;
+    }
+    return strcmp(name, "item") == 0;
+}
+
+__attribute__((format(printf, 3, 4))) static void report_function(struct checks *c, const lua_Debug *function,
+                                                                  const char *format, ...)
+{
+    char message[PL_REASON_MAX];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    pl_findings_add(c->findings, c->hash, function->short_src, (uint32_t)function->linedefined, message);
+}
+
+/* The function is on top of the stack. A parameter that it never uses does no harm. */
+static bool is_wrong_parameter(struct checks *c, const struct signature *signature, const lua_Debug *function,
+                               int place)
+{
+    const char *name = lua_getlocal(c->L, NULL, place + 1);
+    bool is_lone = signature->collection == NULL && function->nparams == 1 && !function->isvararg;
+    bool is_wrong = is_misplaced(signature, place, name);
+    struct uses u;
+
+    if (!is_wrong && !is_lone && !is_surplus(signature, place))
+        return false;
+    lua_pushvalue(c->L, -1);
+    if (!take_parameter(c, place, &u))
+        return is_wrong || (is_lone && strcmp(name, "item") == 0);
+    if (!mentions(u, NULL))
+        return false;
+    if (is_wrong || is_lone)
+        return is_wrong || is_taken_for_new(name, u);
+    return strcmp(lua_getlocal(c->L, NULL, 1), "self") == 0 || (has_no_other_caller(u) && next_use(&u));
+}
+
+/* The function is on top of the stack. */
+static void check_parameters(struct checks *c, const struct signature *signature, const lua_Debug *function)
+{
+    const char *name;
+
+    for (int place = 0; (name = lua_getlocal(c->L, NULL, place + 1)) != NULL; place++) {
+        if (!is_wrong_parameter(c, signature, function, place))
+            continue;
+        report_function(c, function, "parameter %d is named %s, but the function is called as %s: %s",
+                        place + 1, name, signature->shown,
+                        strcmp(lua_getlocal(c->L, NULL, 1), "self") == 0
+                            ? "define it with a dot instead of a colon"
+                            : "give it these parameters");
+        return;
+    }
+}
+
+/* The function is on top of the stack. One that only raises an error needs no result. */
+static void check_result(struct checks *c, const struct signature *signature, const lua_Debug *function)
+{
+    struct uses u;
+
+    lua_pushvalue(c->L, -1);
+    if (take_function(c, &u) && mentions(u, NULL) && !mentions(u, " return error assert refuse "))
+        report_function(c, function, "%s has no return statement, so it accepts nothing: return its result",
+                        signature->shown);
+}
+
+/* Pops the value. */
+static void check_function(struct checks *c, const struct signature *signature)
+{
+    lua_State *L = c->L;
+    lua_Debug function;
+
+    if (lua_isfunction(L, -1) && !lua_iscfunction(L, -1)) {
+        lua_pushvalue(L, -1);
+        lua_getinfo(L, ">Su", &function);
+        if (!pl_bytes_has_prefix(pl_str(function.source), pl_str("@" PL_ROCKS_FOLDER "/")))
+            check_parameters(c, signature, &function);
+        if (signature->needs_result)
+            check_result(c, signature, &function);
+    }
+    lua_pop(L, 1);
+}
+
+static void check_functions(struct checks *c, const struct signature *signature)
+{
+    lua_State *L = c->L;
+
+    lua_pushvalue(L, c->definition);
+    if (signature->collection == NULL) {
+        descend(L, pl_str(signature->field));
+        check_function(c, signature);
+        return;
+    }
+    if (descend(L, pl_str(signature->collection)) == LUA_TTABLE)
+        for (lua_pushnil(L); lua_next(L, -2) != 0; check_function(c, signature))
+            if (lua_istable(L, -1))
+                descend(L, pl_str(signature->field));
+    lua_pop(L, 1);
 }
 
 /* ---- indexes ---------------------------------------------------------------------------------------- */
@@ -240,6 +426,11 @@ static bool projects(const struct pl_index *index, struct pl_bytes name)
     return false;
 }
 
+static bool has_type(struct pl_bytes name)
+{
+    return name.len > 2 && pl_source_is_among(pl_bytes(name.data + name.len - 2, 2), " :S :N :B ");
+}
+
 static void check_projected_names(struct checks *c, const struct pl_index *index)
 {
     struct pl_reason path;
@@ -252,6 +443,13 @@ static void check_projected_names(struct checks *c, const struct pl_index *index
                          " names one attribute \"%.*s\": write a list such as { \"A\", \"B\" }, or declare "
                          "that name in attributes",
                          NAME(*name));
+        else if ((has_type(*name) || pl_source_is_among(*name, " all keys_only ")) &&
+                 !is_known(c->table, *name))
+            report_field(
+                c, path.text,
+                " names one attribute \"%.*s\": write \"all\", \"keys_only\" or a list such as { \"A\", "
+                "\"B\" }, or declare that name in attributes",
+                NAME(*name));
         else if (is_misspelt(c->table, *name, &meant) && !projects(index, meant))
             report_field(c, path.text, " names %.*s" MISSPELT, NAME(*name), NAME(meant));
 }
@@ -302,10 +500,71 @@ static void check_event(struct checks *c, const struct pl_lua_file *file, struct
                      NAME(s.token));
 }
 
-static void check_record(struct checks *c, struct uses record)
+/* `use` stands at a whole argument. Find the name of the function that is called, and the argument's place. */
+static bool find_call(struct pl_source_scan s, const struct pl_source_scan *use, struct pl_bytes *name,
+                      int *place)
 {
-    while (next_use(&record))
+    enum { NESTING_MAX = 32 };
+    struct open_bracket {
+        struct pl_bytes name; /* empty: it is no call of a plain name */
+        int commas;
+    } open[NESTING_MAX] = { 0 }, *inner = open;
+
+    for (struct pl_bytes earlier = s.before; pl_source_scan_next(&s) && s.token.data < use->token.data;
+         earlier = s.before) {
+        if (pl_source_is_among(s.token, " ( { [ ") && ++inner == open + NESTING_MAX)
+            return false;
+        if (pl_source_is_among(s.token, " ( { [ "))
+            *inner = (struct open_bracket){
+                s.token.data[0] == '(' && !pl_source_is_among(earlier, " . : ") ? s.before : pl_str(""), 0
+            };
+        else if (pl_source_is_among(s.token, " ) } ] ") && inner > open)
+            inner--;
+        else
+            inner->commas += pl_source_is_among(s.token, " , ");
+    }
+    *name = inner->name;
+    *place = inner->commas;
+    return name->len > 0;
+}
+
+/* Begin a walk over a parameter of the file's only function with this name. */
+static bool find_parameter(const struct pl_lua_file *file, struct pl_bytes name, int place, struct uses *out)
+{
+    *out = (struct uses){ .file = file };
+    for (struct pl_source_scan s = pl_source_scan_begin(file->text); pl_source_scan_next(&s);) {
+        if (!pl_bytes_equal(s.token, name) ||
+            !(pl_source_is_among(s.before, " function local ") || pl_source_is_among(s.after, " = ")))
+            continue;
+        if (out->depth != 0 || !pl_source_is_among(s.before, " function ") ||
+            !pl_source_take(&s, PL_TOKENS(" ( ", "")))
+            return false;
+        for (int i = 0; i < place; i++)
+            if (!pl_source_take(&s, PL_TOKENS(" , ", "")))
+                return false;
+        *out = (struct uses){ file, s, s.token, s.depth };
+    }
+    return out->depth != 0;
+}
+
+/* It follows the record into the functions of its file, through at most `calls_left` calls. */
+static void check_record(struct checks *c, struct uses record, int calls_left)
+{
+    struct pl_source_scan scope = record.scan;
+    struct pl_bytes callee;
+    struct uses inner;
+    int place;
+
+    while (next_use(&record)) {
         check_event(c, record.file, record.scan);
+        if (calls_left == 0 || !pl_source_is_among(record.scan.before, " ( , ") ||
+            !pl_source_is_among(record.scan.after, " , ) "))
+            continue;
+        pl_sandbox_charge(c->L, record.file->text.len);
+        if (find_call(scope, &record.scan, &callee, &place) &&
+            find_parameter(record.file, callee, place, &inner))
+            check_record(c, inner, calls_left - 1);
+    }
 }
 
 /* The scan stands at a name. True if a loop or `local name = records[i]` gives it an element of `records`, which is a token. */
@@ -338,28 +597,21 @@ static void check_records(struct checks *c, struct uses records)
                 continue;
             record.scan = s;
             record.depth = s.depth;
-            check_record(c, record);
+            check_record(c, record, FOLLOWED_CALLS);
         }
     }
 }
 
 static void check_trigger(struct checks *c, const struct pl_trigger *trigger)
 {
-    struct pl_reason path;
     struct uses uses;
 
-    pl_reason_set(&path, 0, "triggers.%.*s.atomic", (int)trigger->name.len, trigger->name.data);
-    if (push_member_field(c, "triggers", trigger->name, "atomic") == LUA_TBOOLEAN && !lua_toboolean(c->L, -1))
-        report_field(c, path.text,
-                     ": each run of a trigger is one transaction: remove atomic = false, and move work that "
-                     "is too large for one to a job");
-    lua_pop(c->L, 1);
     push_member_field(c, "triggers", trigger->name, "filter");
     if (take_function(c, &uses))
-        check_record(c, uses);
+        check_record(c, uses, FOLLOWED_CALLS);
     push_member_field(c, "triggers", trigger->name, "deliver");
     if (take_function(c, &uses))
-        check_record(c, uses);
+        check_record(c, uses, FOLLOWED_CALLS);
     push_member_field(c, "triggers", trigger->name, "run");
     if (take_function(c, &uses))
         check_records(c, uses);
@@ -457,9 +709,8 @@ static void check_copies_in_hook(struct checks *c)
 
     lua_pushvalue(c->L, c->definition);
     descend(c->L, pl_str("before_write"));
-    if (!take_function(c, &item) || !pl_source_take(&item.scan, PL_TOKENS(" , ", "")))
+    if (!take_parameter(c, 1, &item))
         return;
-    item.variable = item.scan.token;
     if (strcmp(item.file->name, c->file->name) != 0 || !pl_source_is_among(item.variable, " new "))
         check_copies(c, item);
 }
@@ -524,7 +775,6 @@ static void check_ttl(struct checks *c)
 {
     struct pl_bytes ttl = c->table->ttl_attribute;
     const struct pl_declared_type *declared = pl_declared_types_find(c->table->attributes, ttl);
-    bool has_type = ttl.len > 2 && pl_source_is_among(pl_bytes(ttl.data + ttl.len - 2, 2), " :S :N :B ");
 
     if (ttl.len == 0 || (declared != NULL && declared->type == PL_TYPE_N))
         return;
@@ -533,41 +783,12 @@ static void check_ttl(struct checks *c)
                      " names the attribute \"%.*s\", because it takes no duration: name the attribute that "
                      "holds the expiry time",
                      NAME(ttl));
-    else if (declared != NULL || has_type || is_other_key_than_number(&c->table->keys.partition[0], ttl) ||
+    else if (declared != NULL || has_type(ttl) ||
+             is_other_key_than_number(&c->table->keys.partition[0], ttl) ||
              is_other_key_than_number(&c->table->keys.sort[0], ttl))
         report_field(c, "ttl", " names the attribute \"%.*s\", so no item would expire: %s", NAME(ttl),
-                     has_type ? "leave out the type" : "name one of the type N, with seconds since 1970");
-}
-
-static void check_bounds(struct checks *c, const char *path, const struct pl_value_type *type)
-{
-    if (type->is_integer && type->choice_count == 0 && (type->min == NULL || type->max == NULL))
-        report_field(c, path,
-                     ": integer = true needs both min and max, because Lua's integers wrap around at 64 "
-                     "bits: add bounds that keep your sums and products below that");
-    luaL_checkstack(c->L, 4, NULL);
-    if (type->of != NULL) {
-        check_bounds(c, lua_pushfstring(c->L, "%s.of", path), type->of);
-        lua_pop(c->L, 1);
-    }
-    for (uint32_t i = 0; i < type->field_count; i++) {
-        struct pl_bytes name = type->fields[i].declared.name;
-
-        lua_pushfstring(c->L, "%s.%s", path, lua_pushlstring(c->L, name.data, name.len));
-        check_bounds(c, lua_tostring(c->L, -1), &type->fields[i]);
-        lua_pop(c->L, 2);
-    }
-}
-
-static void check_arguments(struct checks *c, const struct pl_routines *routines)
-{
-    for (uint32_t i = 0; i < routines->count; i++) {
-        if (routines->all[i].signature == NULL)
-            continue;
-        check_bounds(c, lua_pushfstring(c->L, "procedures.%s.args", routines->all[i].name),
-                     &routines->all[i].signature->args);
-        lua_pop(c->L, 1);
-    }
+                     has_type(ttl) ? "leave out the type"
+                                   : "name one of the type N, with seconds since 1970");
 }
 
 /* ---- the text --------------------------------------------------------------------------------------- */
@@ -602,6 +823,147 @@ static void check_repeated_fields(struct checks *c)
     lua_settop(L, top);
 }
 
+/* False if the table on top of the stack has the name already. */
+static bool add_name(lua_State *L, struct pl_bytes name)
+{
+    bool is_new;
+
+    lua_pushlstring(L, name.data, name.len);
+    lua_pushvalue(L, -1);
+    is_new = lua_rawget(L, -3) == LUA_TNIL;
+    lua_pop(L, 1);
+    lua_pushboolean(L, true);
+    lua_rawset(L, -3);
+    return is_new;
+}
+
+/* Outside of functions, a variable whose name has not occurred before is nil. Other tables than a definition's may probe for one. */
+static void check_undefined_variables(struct checks *c)
+{
+    int open = 0, field_at = 0; /* the constructor whose present field is one of a definition; 0: none */
+
+    pl_environment_push(c->L);
+    for (struct pl_source_scan s = pl_source_scan_begin(c->file->text);
+         pl_source_scan_next(&s) && !pl_source_is_among(s.token, " _G _ENV ");) {
+        bool is_inside = s.depth == 0 && open > 0;
+
+        if (is_inside && open == field_at && pl_source_is_among(s.token, " , ; } "))
+            field_at = 0;
+        open += pl_source_is_among(s.token, " { ") - pl_source_is_among(s.token, " } ");
+        if (!pl_source_is_name(s.token))
+            continue;
+        if (is_inside && pl_source_is_among(s.after, " = ")) {
+            if (field_at == 0 && pl_inheritance_knows_field(s.token))
+                field_at = open;
+        } else if (add_name(c->L, s.token) && is_inside && field_at != 0 &&
+                   pl_source_is_among(s.before, " = { , ") && pl_source_is_among(s.after, " , ; } ")) {
+            report_token(c, c->file, s.token,
+                         "the variable %.*s is nil here: define it above, or put it in quotes",
+                         NAME(s.token));
+        }
+    }
+    lua_pop(c->L, 1);
+}
+
+#define ARITHMETIC " + - * / // % "
+
+static bool is_numeral(struct pl_bytes token)
+{
+    return token.len > 0 && token.data[0] >= '0' && token.data[0] <= '9';
+}
+
+/* The scan stands at the end of a decimal. */
+static void check_comparison(struct checks *c, struct pl_source_scan s)
+{
+    if (pl_source_take(&s, PL_TOKENS(" == ~= ")) && pl_source_scan_next(&s) && is_numeral(s.token) &&
+        !pl_source_is_among(s.after, ARITHMETIC))
+        report_token(c, c->file, s.token,
+                     "a decimal never equals a plain number: write perilune.decimal(%.*s)", NAME(s.token));
+}
+
+static bool continues_operand(const struct pl_source_scan *s)
+{
+    struct pl_bytes text;
+
+    return pl_source_is_among(s->after, " ( [ . : ") || pl_source_is_among(s->token, " . : ") ||
+           pl_source_unquote(s->after, &text);
+}
+
+/* Advance over one operand of arithmetic, such as `-bill.Lines[i]` or `f(x)`. */
+static void skip_operand(struct pl_source_scan *s)
+{
+    pl_source_take(s, PL_TOKENS(" - # "));
+    if (pl_source_is_word(s->after))
+        pl_source_scan_next(s);
+    for (int open = 0; (open > 0 || continues_operand(s)) && pl_source_scan_next(s);)
+        open += pl_source_is_among(s->token, " ( [ ") - pl_source_is_among(s->token, " ) ] ");
+}
+
+/* Advance over an expression. True if it is only arithmetic, and an operand is perilune.decimal(...) or `variable`, which may be empty. */
+static bool take_decimal(struct pl_source_scan *s, struct pl_bytes variable)
+{
+    bool is_decimal = false;
+
+    do {
+        struct pl_source_scan made = *s, named = *s;
+        bool is_made = pl_source_take(&made, PL_TOKENS(" perilune ", " . ", " decimal number "));
+
+        if (is_made)
+            pl_source_skip_arguments(&made);
+        pl_source_scan_next(&named);
+        skip_operand(s);
+        is_decimal |= (is_made && made.token.data == s->token.data) ||
+                      (named.token.data == s->token.data && pl_bytes_equal(s->token, variable));
+    } while (pl_source_take(s, PL_TOKENS(ARITHMETIC)));
+    return is_decimal;
+}
+
+static bool ends_expression(struct pl_bytes token)
+{
+    return pl_source_is_among(token, " ; ") ||
+           (pl_source_is_word(token) && !pl_source_is_among(token, " and or "));
+}
+
+/* A new value that is not calculated from the variable ends the search, and so does the end of its branch. */
+static void check_decimal_variable(struct checks *c, struct uses u)
+{
+    struct pl_source_scan *s = &u.scan;
+
+    while (pl_source_scan_next(s) && s->depth >= u.depth &&
+           !(s->depth == u.depth && pl_source_is_among(s->token, " else elseif "))) {
+        struct pl_source_scan value = *s;
+
+        if (pl_source_is_among(s->token, " function ") && has_parameter(*s, u.variable))
+            return;
+        if (!pl_bytes_equal(s->token, u.variable) || pl_source_is_among(s->before, " . : "))
+            continue;
+        if (pl_source_is_among(s->before, " local for ") || pl_source_is_among(s->after, " in ") ||
+            pl_source_take(&value, PL_TOKENS(" , ", "", " = ")) ||
+            (pl_source_take(&value, PL_TOKENS(" = ")) &&
+             !(take_decimal(&value, u.variable) && ends_expression(value.after))))
+            return;
+        check_comparison(c, *s);
+    }
+}
+
+/* Lua calls no metamethod when it compares a userdata with a number, so this mistake cannot be noticed at run time. */
+static void check_decimals(struct checks *c)
+{
+    for (struct pl_source_scan s = pl_source_scan_begin(c->file->text); pl_source_scan_next(&s);) {
+        struct pl_source_scan value = s;
+        bool is_assigned = s.depth > 0 && pl_source_is_name(s.token) &&
+                           !pl_source_is_among(s.before, " . { , ") &&
+                           pl_source_take(&value, PL_TOKENS(" = "));
+
+        if (!(is_assigned || pl_source_is_among(s.token, " if elseif while until return and or ( , ")) ||
+            !take_decimal(&value, pl_str("")))
+            continue;
+        check_comparison(c, value);
+        if (is_assigned && ends_expression(value.after))
+            check_decimal_variable(c, (struct uses){ c->file, value, s.token, s.depth });
+    }
+}
+
 #define CALL_OF_ITERATOR " db tx ", " : ", " query scan "
 
 /* As in ipairs(db:query(...)().Tags), which walks a part of the first item. */
@@ -632,10 +994,14 @@ void pl_load_checks_run(lua_State *L, const struct pl_lua_file *file, const stru
     luaL_checkstack(L, 10, NULL);
     check_repeated_fields(&c);
     check_loops(&c);
+    check_decimals(&c);
+    if (pl_sandbox_of(L) != NULL)
+        check_undefined_variables(&c);
     if (table != NULL && table->has_before_write)
         check_copies_of_new(&c);
     c.hash = file->code_hash; /* the definition may come from required files */
-    check_arguments(&c, &module->routines);
+    for (size_t i = 0; i < sizeof signatures / sizeof signatures[0]; i++)
+        check_functions(&c, &signatures[i]);
     if (table == NULL)
         return;
     if (table->has_before_write)

@@ -7,7 +7,6 @@
 
 /**
  * Add the mistakes of a module whose definition is valid to `findings`. These checks keep a module from loading, so each must be sure.
- * A guess belongs into lint.h.
  *
  * The definition that `module` was read from is on top of the stack, and stays there. No code of the script runs. May raise.
  */

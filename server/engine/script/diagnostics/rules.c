@@ -5,38 +5,12 @@
 #include "engine/script/modules/files.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox/sandbox.h"
-#include "model/json/tree.h"
 
 #include <lauxlib.h>
-#include <xxhash.h>
 
-enum { EDITION = 2027, NAME_SHOWN_MAX = 100 };
+enum { NAME_SHOWN_MAX = 100 };
 
-static const char places_key; /* in the registry: the hashes of the places that have had a warning */
-static const char error_key;  /* in the registry: the last error that a rule has raised */
-
-/* ---- the field -------------------------------------------------------------------------------------- */
-
-int pl_rules_drop_edition(cJSON *definition, struct pl_reason *why)
-{
-    const cJSON *edition = pl_json_get(definition, "edition"),
-                *triggers = pl_json_get(definition, "triggers");
-
-    if (edition == NULL)
-        return 0;
-    if (!cJSON_IsNumber(edition) || edition->valuedouble != EDITION)
-        return pl_reason_set(why, PL_EINVALID,
-                             "edition: expected the number %d, which is the only edition of this release",
-                             EDITION);
-    cJSON_DeleteItemFromObjectCaseSensitive(definition, "edition");
-    for (cJSON *trigger = triggers != NULL ? triggers->child : NULL; trigger != NULL; trigger = trigger->next)
-        if (pl_json_get(trigger, "run") != NULL && pl_json_get(trigger, "atomic") == NULL &&
-            cJSON_AddTrueToObject(trigger, "atomic") == NULL)
-            return PL_ENOMEM;
-    return 0;
-}
-
-/* ---- runs ------------------------------------------------------------------------------------------- */
+static const char error_key; /* in the registry: the last error that a rule has raised */
 
 struct pl_rules *pl_rules_of_run(lua_State *L)
 {
@@ -94,34 +68,6 @@ void pl_rules_flag_error(struct pl_reason *why)
 bool pl_rules_has_raised(const struct pl_reason *why)
 {
     return why != NULL && why->text[0] != '\0' && why->is_from_rule;
-}
-
-static uint64_t hash_of_place(const lua_Debug *line, const char *kind)
-{
-    return XXH3_64bits_withSeed(line->short_src, strlen(line->short_src),
-                                XXH3_64bits(kind, strlen(kind)) + (uint64_t)line->currentline);
-}
-
-bool pl_rules_is_new_place(lua_State *L, const char *kind)
-{
-    lua_Integer place;
-    lua_Debug line;
-    bool is_new;
-
-    if (level_of_line(L, &line) == 0)
-        return false;
-    place = (lua_Integer)hash_of_place(&line, kind);
-    luaL_checkstack(L, 6, NULL);
-    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &places_key) == LUA_TNIL) {
-        lua_newtable(L);
-        lua_copy(L, -1, -2);
-        lua_rawsetp(L, LUA_REGISTRYINDEX, &places_key);
-    }
-    is_new = lua_rawgeti(L, -1, place) == LUA_TNIL;
-    lua_pushboolean(L, true);
-    lua_rawseti(L, -3, place);
-    lua_pop(L, 2);
-    return is_new;
 }
 
 void pl_rules_forbid_in_project(lua_State *L, const char *what)

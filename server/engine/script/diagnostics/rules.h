@@ -7,7 +7,6 @@
 
 #include <lua.h>
 
-struct cJSON;
 struct pl_declared_types;
 struct pl_index;
 struct pl_lua_file;
@@ -31,12 +30,6 @@ struct pl_rules {
     bool has_raised;                 /* out: the error that has ended the run came from pl_rules_raise() */
 };
 
-/**
- * Remove the field `edition` from a definition. It selects nothing, but its triggers keep the stored flag `atomic`, so that an
- * upgrade changes no definition. PL_EINVALID with a message that begins with the field's name, or PL_ENOMEM.
- */
-int pl_rules_drop_edition(struct cJSON *definition, struct pl_reason *why);
-
 /** NULL in the own code of an embedding program. */
 struct pl_rules *pl_rules_of_run(lua_State *L);
 
@@ -49,9 +42,6 @@ void pl_rules_note_error(lua_State *L);
 /** Flag the message in `why` as the error of a rule, and ask for that flag. `why` may be NULL. pl_reason_set() removes it. */
 void pl_rules_flag_error(struct pl_reason *why);
 bool pl_rules_has_raised(const struct pl_reason *why);
-
-/** For a warning whose message has data in it: true once for each line of Lua and `kind`. May raise. */
-bool pl_rules_is_new_place(lua_State *L, const char *kind);
 
 /** The running code is about to use `what`, such as "the clock". Raises in a `project`. */
 void pl_rules_forbid_in_project(lua_State *L, const char *what);

@@ -91,30 +91,75 @@ void pl_inheritance_push_definition(lua_State *L, int index)
 /* ---- the fields that are ignored -------------------------------------------------------------------- */
 
 #define FIELD_NAME(name, ...) name,
-static const char *const top_fields[] = { PL_TABLE_FIELDS(FIELD_NAME) "edition", "procedures", "jobs", NULL };
+static const char *const top_fields[] = { PL_TABLE_FIELDS(FIELD_NAME) "procedures", "jobs", NULL };
 #undef FIELD_NAME
 
 /* Of indexes, triggers, migrations, jobs, procedures, declared types and throughput. A test compares them with the readers' lists. */
 static const char *const nested_fields[] = {
-    "args",        "atomic",    "batch",   "batch_window_ms",
-    "concurrency", "cron",      "deliver", "dimensions",
-    "distance",    "fields",    "filter",  "filters",
-    "from",        "integer",   "lambda",  "max",
-    "max_age",     "max_age_s", "min",     "name",
-    "of",          "on",        "one_of",  "ordered",
-    "parallel",    "partial",   "paused",  "partition_key",
-    "project",     "raw",       "read",    "region",
-    "result",      "retries",   "run",     "sort_key",
-    "throughput",  "type",      "unique",  "vector",
-    "version",     "write",     "zone",    "wait_for_handler",
-    "language",    "text",      NULL,
+    "args",
+    "batch",
+    "batch_window_ms",
+    "concurrency",
+    "cron",
+    "deliver",
+    "dimensions",
+    "distance",
+    "fields",
+    "filter",
+    "filters",
+    "from",
+    "integer",
+    "lambda",
+    "max",
+    "max_age",
+    "max_age_s",
+    "min",
+    "name",
+    "of",
+    "on",
+    "one_of",
+    "ordered",
+    "parallel",
+    "partial",
+    "paused",
+    "partition_key",
+    "project",
+    "raw",
+    "read",
+    "region",
+    "result",
+    "retries",
+    "run",
+    "sort_key",
+    "throughput",
+    "type",
+    "unique",
+    "vector",
+    "version",
+    "write",
+    "zone",
+    "wait_for_handler",
+    "language",
+    "text",
+    NULL,
 };
+
+bool pl_inheritance_knows_field(struct pl_bytes name)
+{
+    for (const char *const *field = top_fields; *field != NULL; field++)
+        if (pl_bytes_equal(name, pl_str(*field)))
+            return true;
+    for (const char *const *field = nested_fields; *field != NULL; field++)
+        if (pl_bytes_equal(name, pl_str(*field)))
+            return true;
+    return false;
+}
 
 /* Under any other name, an inherited function is a method of a class. */
 #define FUNCTION_FIELDS " before_write deliver filter project run "
 
-/* A class may have these for its own purposes, and some of them mean nothing. */
-#define FIELDS_OF_CLASSES " atomic edition name type "
+/* A class may have these for its own purposes. */
+#define FIELDS_OF_CLASSES " name type "
 
 /* Fields whose entries have names of the author's choice. In the first ones, those entries can be functions. */
 #define FUNCTION_COLLECTIONS " conditions procedures "

@@ -26,4 +26,7 @@ void pl_inheritance_check(lua_State *L, int index, const struct pl_lua_file *fil
 /** Warn of those fields at a program's calling line. `takes_functions`: it was read with pl_inheritance_push_definition(). */
 void pl_inheritance_warn(lua_State *L, int index, bool takes_functions);
 
+/** True if some part of a definition has a field with this name. */
+bool pl_inheritance_knows_field(struct pl_bytes name);
+
 #endif

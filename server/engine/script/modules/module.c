@@ -2,12 +2,12 @@
 #include "engine/script/modules/module.h"
 
 #include "engine/script/diagnostics/load_checks.h"
-#include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
 #include "engine/script/modules/closure_hash.h"
 #include "engine/script/modules/require.h"
 #include "engine/script/modules/source.h"
 #include "engine/script/sandbox/variables.h"
+#include "model/definition_reader.h"
 
 #include <cjson/cJSON.h>
 #include <lauxlib.h>
@@ -26,6 +26,7 @@ struct run {
     cJSON *definition;
     struct pl_table *table;       /* of a first run, until it is known to be valid */
     struct pl_findings *findings; /* NULL: nothing is checked */
+    struct pl_buf unknown;        /* a struct pl_reason for each unknown field */
     uint32_t values_left;
     int rc;
     struct pl_reason *why;
@@ -211,8 +212,8 @@ static const char *hint_for(const struct run *run, struct pl_bytes field, const 
     if (memchr(field.data, '.', field.len) != NULL || strstr(why->text, "no such field") == NULL)
         return "";
     return cJSON_HasObjectItem(run->definition, "table")
-               ? ", edition, procedures, jobs"
-               : ", edition, procedures, jobs. If this is shared code, require it or move it to a subfolder";
+               ? ", procedures, jobs"
+               : ", procedures, jobs. If this is shared code, require it or move it to a subfolder";
 }
 
 /* A description of an attached table has all fields, but its module has only functions. */
@@ -246,34 +247,55 @@ static int check_lambdas(const struct pl_table *table, struct pl_reason *why)
     return 0;
 }
 
-/* The check of the definition gives the field and the sentence. The file and line are added here. */
+static int read_fields(struct run *run, struct pl_reason *why)
+{
+    struct pl_definition_reader reader = { .functions = true, .why = why, .unknown = &run->unknown };
+    int rc = pl_routines_take(&reader, run->definition, &run->module->routines);
+
+    if (rc == 0 && cJSON_IsObject(run->definition))
+        rc = pl_definition_check_table_fields(&reader, run->definition);
+    if (rc == 0)
+        rc = check_attached(run->definition, why);
+    if (rc == 0 && (run->module->routines.all == NULL || run->definition->child != NULL))
+        rc = pl_definition_read_table(reader, run->definition, &run->table);
+    return rc != 0 ? rc : check_lambdas(run->table, why);
+}
+
+/* `why` begins with a field's path. Add the hint to it, and return the field's line. */
+static uint32_t explain(const struct run *run, struct pl_reason *why)
+{
+    struct pl_reason plain = *why;
+    struct pl_bytes place = pl_bytes(plain.text, strcspn(plain.text, ": "));
+
+    pl_reason_set(why, 0, "%s%s", plain.text, hint_for(run, place, &plain));
+    return pl_source_line_of_field(run->file->text, place);
+}
+
+/* Accepted code may have fields of an earlier release, so those are findings. A misspelt field best explains any other error. */
 static int read_definition(lua_State *L, struct run *run)
 {
-    struct pl_reason why = { 0 };
+    struct pl_reason why = { 0 }, *unknown;
     struct path path = { .len = 0 };
-    struct pl_bytes place;
+    uint32_t line;
     int rc = convert(L, run, lua_gettop(L), &path, 0, &run->definition);
 
     if (rc != 0)
         return rc;
-    rc = pl_rules_drop_edition(run->definition, &why);
-    if (rc == 0)
-        rc = pl_routines_take(run->definition, &run->module->routines, &why);
-    if (rc == 0)
-        rc = check_attached(run->definition, &why);
-    if (rc == 0 && (run->module->routines.all == NULL || run->definition->child != NULL))
-        rc = pl_table_from_json(run->definition, true, &run->table, &why);
-    if (rc == 0)
-        rc = check_lambdas(run->table, &why);
-    if (rc == 0)
-        return 0;
-    if (rc == PL_ENOMEM)
+    rc = read_fields(run, &why);
+    if (rc == PL_ENOMEM || pl_buf_status(&run->unknown) != 0)
         return out_of_memory(run);
-    place = pl_bytes(why.text, strcspn(why.text, ": "));
-    run->rc = pl_reason_set(run->why, PL_ECONFIG, "%s:%u: %s%s", run->file->name,
-                            (unsigned)pl_source_line_of_field(run->file->text, place),
-                            pl_reason_text(&why, rc), hint_for(run, place, &why));
-    return run->rc;
+    unknown = (void *)run->unknown.data;
+    if (rc != 0) {
+        why = run->unknown.len > 0 ? *unknown : why;
+        line = explain(run, &why);
+        return run->rc = pl_reason_set(run->why, PL_ECONFIG, "%s:%u: %s", run->file->name, (unsigned)line,
+                                       pl_reason_text(&why, rc));
+    }
+    for (size_t i = 0; run->findings != NULL && i < run->unknown.len / sizeof *unknown; i++) {
+        line = explain(run, &unknown[i]);
+        pl_findings_add(run->findings, run->file->code_hash, run->file->name, line, unknown[i].text);
+    }
+    return 0;
 }
 
 /* Push table[name], raw, when there is a table; else nil. */
@@ -446,6 +468,7 @@ static int body(lua_State *L)
 static int end_run(struct run *run, int rc)
 {
     cJSON_Delete(run->definition);
+    pl_buf_deinit(&run->unknown);
     if (run->table != NULL)
         pl_table_unref(run->table);
     return rc != 0 ? rc : run->rc;

@@ -2,7 +2,6 @@
 #include "engine/script/modules/require.h"
 
 #include "engine/script/diagnostics/hints.h"
-#include "engine/script/diagnostics/lint.h"
 #include "engine/script/diagnostics/rules.h"
 #include "engine/script/library/stand_ins.h"
 #include "engine/script/modules/compile.h"
@@ -221,8 +220,6 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
     if (status != LUA_OK)
         lua_error(L);
     pl_bind_metatable_check_text(L, file);
-    if (file->is_top_level)
-        pl_lint_module(L, file);
     if (lua_isnil(L, -1))
         supply_result(L, file, name);
     pl_variables_add_file(L, file, draws);

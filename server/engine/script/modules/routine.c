@@ -31,19 +31,18 @@ static bool is_identifier(const char *name)
            strspn(name, LETTERS "0123456789") == len;
 }
 
-static int read_job_options(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+static int read_job_options(const struct pl_definition_reader *l, const cJSON *job, struct pl_routine *out)
 {
     static const char *const known[] = { "cron", "run", "retries", "paused", "region", "zone", NULL };
-    struct pl_definition_reader reader = { .why = why };
     struct pl_definition_place jobs = { .name = "jobs" }, at = { .outer = &jobs, .name = job->string },
                                paused = { .outer = &at, .name = "paused" };
     int64_t retries = JOB_RETRIES;
-    int rc = pl_definition_check_fields(&reader, &at, job, known);
+    int rc = pl_definition_check_fields(l, &at, job, known);
 
     if (rc == 0)
-        rc = pl_definition_take_integer(&reader, &at, job, "retries", 0, JOB_RETRIES_MAX, &retries);
+        rc = pl_definition_take_integer(l, &at, job, "retries", 0, JOB_RETRIES_MAX, &retries);
     if (rc == 0)
-        rc = pl_definition_take_bool(&reader, &paused, pl_json_get(job, "paused"), &out->paused);
+        rc = pl_definition_take_bool(l, &paused, pl_json_get(job, "paused"), &out->paused);
     out->retries = (uint32_t)retries;
     return rc;
 }
@@ -77,14 +76,15 @@ static int read_job_zone(const cJSON *job, struct pl_routine *out, struct pl_rea
     return 0;
 }
 
-static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+static int read_job(const struct pl_definition_reader *l, const cJSON *job, struct pl_routine *out)
 {
+    struct pl_reason *why = l->why;
     const cJSON *cron = pl_json_get(job, "cron");
     struct pl_reason problem;
 
     if (!cJSON_IsObject(job) || is_function(job))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s: expected a table with cron and run", job->string);
-    if (read_job_options(job, out, why) != 0 || read_job_region(job, out, why) != 0 ||
+    if (read_job_options(l, job, out) != 0 || read_job_region(job, out, why) != 0 ||
         read_job_zone(job, out, why) != 0)
         return PL_EINVALID;
     if (!is_function(pl_json_get(job, "run")))
@@ -144,11 +144,10 @@ static int read_route(const struct pl_definition_reader *reader, const struct pl
                : pl_definition_wrong(reader, &at, "%s", problem.text);
 }
 
-static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct pl_routine *out,
-                          struct pl_reason *why)
+static int read_procedure(const struct pl_definition_reader *l, const cJSON *procedure,
+                          struct pl_arena *arena, struct pl_routine *out)
 {
     static const char *const known[] = { "args", "run", "result", "callers", "route", NULL };
-    struct pl_definition_reader reader = { .functions = true, .why = why };
     struct pl_definition_place all = { .name = "procedures" }, at = { .outer = &all, .name = out->name },
                                run = { .outer = &at, .name = "run" };
     int rc;
@@ -158,43 +157,42 @@ static int read_procedure(const cJSON *procedure, struct pl_arena *arena, struct
     /* A table with a function that has no name is read as a list, without its other fields. */
     if (cJSON_IsArray(procedure) && is_function(procedure->child))
         return pl_definition_wrong(
-            &reader, &at,
-            "expected a function, or a table with args and run: write \"run =\" before the function");
+            l, &at, "expected a function, or a table with args and run: write \"run =\" before the function");
     if (pl_json_get(procedure, "args") == NULL && pl_json_get(procedure, "result") == NULL &&
         pl_json_get(procedure, "callers") == NULL && pl_json_get(procedure, "route") == NULL)
-        return pl_definition_wrong(&reader, &at, "expected a function%s",
+        return pl_definition_wrong(l, &at, "expected a function%s",
                                    cJSON_IsObject(procedure) ? ", or a table with args and run" : "");
-    rc = pl_definition_check_fields(&reader, &at, procedure, known);
+    rc = pl_definition_check_fields(l, &at, procedure, known);
     if (rc == 0)
-        rc = pl_definition_check_function(&reader, &run, pl_json_get(procedure, "run"));
+        rc = pl_definition_check_function(l, &run, pl_json_get(procedure, "run"));
     if (rc == 0)
-        rc = read_callers(&reader, &at, procedure, out);
+        rc = read_callers(l, &at, procedure, out);
     if (rc != 0)
         return rc;
     if (pl_json_get(procedure, "route") != NULL)
-        return read_route(&reader, &at, procedure, arena, out);
+        return read_route(l, &at, procedure, arena, out);
     out->signature = pl_arena_alloc(arena, sizeof *out->signature);
     if (out->signature == NULL)
         return PL_ENOMEM;
-    return pl_signature_read(&reader, &at, procedure, arena, &out->args, out->signature);
+    return pl_signature_read(l, &at, procedure, arena, &out->args, out->signature);
 }
 
-static int read_routine(const cJSON *value, enum pl_routine_kind kind, struct pl_arena *arena,
-                        struct pl_routine *out, struct pl_reason *why)
+static int read_routine(const struct pl_definition_reader *l, const cJSON *value, enum pl_routine_kind kind,
+                        struct pl_arena *arena, struct pl_routine *out)
 {
     *out = (struct pl_routine){ .kind = kind };
     if (!is_identifier(value->string))
         return pl_reason_set(
-            why, PL_EINVALID,
+            l->why, PL_EINVALID,
             "%s.%s: expected a name of up to %d letters, digits and underscores that does not "
             "begin with a digit",
             pl_routine_field(kind), value->string, PL_ROUTINE_NAME_MAX);
     snprintf(out->name, sizeof out->name, "%s", value->string);
-    return kind == PL_ROUTINE_JOB ? read_job(value, out, why) : read_procedure(value, arena, out, why);
+    return kind == PL_ROUTINE_JOB ? read_job(l, value, out) : read_procedure(l, value, arena, out);
 }
 
-static int take_kind(cJSON *definition, enum pl_routine_kind kind, struct pl_routines *routines,
-                     struct pl_reason *why)
+static int take_kind(const struct pl_definition_reader *l, cJSON *definition, enum pl_routine_kind kind,
+                     struct pl_routines *routines)
 {
     const char *field = pl_routine_field(kind);
     const cJSON *named = pl_json_get(definition, field);
@@ -204,20 +202,20 @@ static int take_kind(cJSON *definition, enum pl_routine_kind kind, struct pl_rou
     if (named == NULL)
         return 0;
     if (!cJSON_IsObject(named) || is_function(named))
-        return pl_reason_set(why, PL_EINVALID, "%s: expected a table of %s by name", field, field);
+        return pl_reason_set(l->why, PL_EINVALID, "%s: expected a table of %s by name", field, field);
     all = realloc(routines->all, (routines->count + (size_t)cJSON_GetArraySize(named) + 1) * sizeof *all);
     if (all == NULL)
         return PL_ENOMEM;
     routines->all = all;
     for (const cJSON *value = named->child; value != NULL && rc == 0; value = value->next)
-        rc = read_routine(value, kind, &routines->arena, &all[routines->count++], why);
+        rc = read_routine(l, value, kind, &routines->arena, &all[routines->count++]);
     cJSON_DeleteItemFromObjectCaseSensitive(definition, field);
     return rc;
 }
 
-int pl_routines_take(cJSON *definition, struct pl_routines *routines, struct pl_reason *why)
+int pl_routines_take(const struct pl_definition_reader *l, cJSON *definition, struct pl_routines *routines)
 {
-    int rc = take_kind(definition, PL_ROUTINE_PROCEDURE, routines, why);
+    int rc = take_kind(l, definition, PL_ROUTINE_PROCEDURE, routines);
 
-    return rc != 0 ? rc : take_kind(definition, PL_ROUTINE_JOB, routines, why);
+    return rc != 0 ? rc : take_kind(l, definition, PL_ROUTINE_JOB, routines);
 }

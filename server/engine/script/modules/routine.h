@@ -10,6 +10,8 @@
 
 struct cJSON;
 
+struct pl_definition_reader;
+
 /** A routine is a function of a module that belongs to no table. Its name is unique among all of its kind. */
 enum pl_routine_kind { PL_ROUTINE_PROCEDURE, PL_ROUTINE_JOB };
 
@@ -63,6 +65,7 @@ const char *pl_routine_field(enum pl_routine_kind kind);
  * Remove the routines from a module's definition, and add them to `routines` without `file`, `line` and
  * `function`. PL_EINVALID with a message that begins with the field's path, or PL_ENOMEM.
  */
-int pl_routines_take(struct cJSON *definition, struct pl_routines *routines, struct pl_reason *why);
+int pl_routines_take(const struct pl_definition_reader *l, struct cJSON *definition,
+                     struct pl_routines *routines);
 
 #endif

@@ -7,7 +7,6 @@ return {
 
   triggers = {
     copy = {
-      atomic = true,
       run = function(records, db)
         for _, record in ipairs(records) do db:put("Things", record.new) end
       end,
