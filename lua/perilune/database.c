@@ -350,6 +350,7 @@ static void begin_call(lua_State *L, int arg, enum pl_operation_name name, struc
     if (inner == NULL)
         luaL_error(L, "out of memory");
     call->is_of_program = pl_perilune_transaction(handle->db) == NULL;
+    call->is_in_transaction = !call->is_of_program && pl_perilune_transaction(handle->db)->is_transaction;
     call->owner = inner;
     call->op = &inner->op;
     call->rows = &inner->rows;
@@ -402,6 +403,13 @@ static const struct pl_table *find_table(const struct pl_call *call, struct pl_b
     return pl_db_find_table(pl_perilune_transaction(inner->db), name);
 }
 
+static bool hides_all_nulls(const struct pl_call *call)
+{
+    const struct pl_perilune_call *inner = call->owner;
+
+    return (pl_perilune_features(inner->db) & PL_FEATURE_RELEASE_8) != 0;
+}
+
 static int wait_for_change(lua_State *L)
 {
     return pl_db_wait(L, pl_perilune_transaction(check_open(L, 1)->db)) ? luaL_error(L, PL_WORDS_CALL_WAITS)
@@ -424,6 +432,7 @@ static const struct pl_call_engine call_engine = { .begin = begin_call,
                                                    .refused = refused,
                                                    .failed = failed,
                                                    .find_table = find_table,
+                                                   .hides_all_nulls = hides_all_nulls,
                                                    .transact = pl_database_transact };
 
 /* ---- the handle ------------------------------------------------------------------------------------- */

@@ -44,7 +44,7 @@ static int list(lua_State *L)
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
     lua_createtable(L, 0, 2);
-    pl_rows_push_copy(L, NULL, pl_buf_view(call->rows), 0);
+    pl_rows_push_copy(L, NULL, false, pl_buf_view(call->rows), 0);
     lua_setfield(L, -2, "items");
     if (call->op->reply.has_last_key) {
         pl_item_push_copy(L, call->op->reply.last_key);

@@ -325,6 +325,7 @@ local database = {}
 ---@field remove? string[]
 
 ---@class perilune.read_options
+---@field unvalidated? boolean        in a function transaction: other writes do not conflict with this read
 ---@field project? string|string[]    a projection expression, or a list of names
 ---@field names? table<string, string>
 ---@field consistent? boolean
@@ -334,7 +335,6 @@ local database = {}
 ---@field values? table<string, perilune.value>
 ---@field filter? string
 ---@field limit? integer              a page: items read; an iterator or a count: items in all
----@field unvalidated? boolean        in a function transaction: other writes do not conflict with this read
 ---@field page_size? integer          an iterator or a count: items read at a time
 ---@field after? perilune.item        a page's last_key
 ---@field select? "ALL_ATTRIBUTES"|"ALL_PROJECTED_ATTRIBUTES"|"SPECIFIC_ATTRIBUTES"|"COUNT"
@@ -696,7 +696,6 @@ function database:tail(table, options) end
 ---@field region? string               the only region in which it is scheduled
 
 ---@class perilune.trigger_definition
----@field atomic? boolean             `true` is accepted, and has no effect
 ---@field on? ("insert"|"modify"|"remove"|"conflict")[]
 ---@field from? "here"|"all"          in a global table: whose writes it gets. "here" by default
 ---@field region? string              the only region in which it runs
@@ -717,7 +716,6 @@ function database:tail(table, options) end
 
 ---Modules and define may have functions; create_table and alter_table take data.
 ---@class perilune.table_definition
----@field edition? 2027                has no effect
 ---@field table string
 ---@field attach? true                only adds functions to a table that is defined elsewhere
 ---@field sessions? boolean           the table holds sessions, and gets its keys and ttl from that
@@ -781,7 +779,6 @@ function database:run_triggers() end
 function database:run_due() end
 
 ---@class perilune.routines           a definition without a table
----@field edition? 2027                has no effect
 ---@field procedures? table<string, perilune.procedure|perilune.procedure_definition>
 ---@field jobs? table<string, perilune.job_definition>
 

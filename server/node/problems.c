@@ -3,6 +3,7 @@
 #include "engine/records/claim.h"
 #include "node/worker/trigger_stats.h"
 
+#include "base/feature.h"
 #include "base/text.h"
 #include "engine/script/diagnostics/log_recent.h"
 #include "model/json/tree.h"
@@ -166,9 +167,16 @@ static void add_findings(cJSON *rows, struct pl_host *host)
     pthread_mutex_lock(&host->lock);
     for (size_t i = 0; i < pl_findings_count(&host->findings); i++) {
         const char *text = pl_findings_at(&host->findings, i)->message.text;
-        cJSON *row = add_row(rows, "module", pl_str(""), pl_bytes(text, strcspn(text, ":")));
+        bool is_of_upgrade = pl_findings_at(&host->findings, i)->hash == 0; /* see review.h */
+        cJSON *row;
 
-        pl_json_add_text(row, "event", "must be corrected with its next edit");
+        if (is_of_upgrade && (pl_node_features(host->node) & PL_FEATURE_RELEASE_8) != 0)
+            continue;
+        row = add_row(rows, is_of_upgrade ? "upgrade" : "module", pl_str(""),
+                      pl_bytes(text, strcspn(text, ":")));
+        pl_json_add_text(row, "event",
+                         is_of_upgrade ? "must be checked before the upgrade"
+                                       : "must be corrected with its next edit");
         pl_json_add_text(row, "place", text);
         pl_json_add_text(row, "error", text);
     }

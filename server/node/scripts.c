@@ -2,6 +2,7 @@
 #include "node/scripts.h"
 
 #include "base/fields.h"
+#include "engine/script/diagnostics/review.h"
 #include "engine/script/modules/pack.h"
 #include "model/json/tree.h"
 #include "model/signature.h"
@@ -126,7 +127,12 @@ uint64_t pl_node_own_code_hash(struct pl_node *node, uint64_t stored)
 static int copy_findings(struct pl_scripts *scripts)
 {
     pl_buf_append_bytes(&scripts->findings.all, pl_buf_view(&pl_script_findings(scripts->script)->all));
-    return pl_buf_status(&scripts->findings.all);
+    return pl_script_find_null_comparisons(scripts->script, &scripts->findings);
+}
+
+static pl_feature_set features_of(const void *node)
+{
+    return pl_node_features(node);
 }
 
 int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_reason *why)
@@ -137,7 +143,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
                                        .counts_cpu_time = true,
                                        .settings = scripts->settings != NULL ? scripts->settings
                                                                              : node->script_settings,
-                                       .program = node->options.program };
+                                       .program = node->options.program,
+                                       .features = { features_of, node } };
     int rc = pl_buf_status(&scripts->packed);
 
     if (rc == 0 && node->options.cluster != NULL && scripts->packed.len > PL_PACK_BYTES_MAX)

@@ -135,7 +135,9 @@ function writers.L(writer, list, depth)
   end
   write(writer, "[", 1)
   for i = 1, count do
-    if rawget(list, i) == nil then refuse(writer, "the list has holes: perilune.null stands for nothing") end
+    if rawget(list, i) == nil then
+      refuse(writer, "the list has holes: leave out the elements that are nil, or put perilune.null in their place")
+    end
     if i > 1 then write(writer, ",") end
     write_child(writer, i, list[i], depth)
   end

@@ -300,12 +300,38 @@ static int run_before_write(struct write *w)
     return check_key_kept(w);
 }
 
+/* Lua's {} is a map, even where a list is declared. The two are encoded alike, except for their tags. False: none was changed. */
+static bool make_empty_lists(struct write *w)
+{
+    struct pl_bytes rest = pl_arena_copy(&w->evaluator->arena, w->new.bytes), name;
+    struct pl_value value;
+    bool has_changed = false;
+
+    for (struct pl_bytes copy = rest; copy.data != NULL && pl_attribute_take(&rest, &name, &value);) {
+        const struct pl_declared_type *declared = pl_declared_types_find(w->table->attributes, name);
+
+        if (declared == NULL || declared->type != PL_TYPE_L || value.type != PL_TYPE_M ||
+            value.payload.len > 0)
+            continue;
+        *(char *)value.whole.data = PL_TYPE_L;
+        w->new.bytes = copy;
+        has_changed = true;
+    }
+    return has_changed;
+}
+
 static int check_types(struct write *w)
 {
+    int rc;
+
     if (w->table->attributes.count == 0 || !w->has_new)
         return 0;
-    return pl_declared_types_check_item(w->table->attributes, w->table->name, w->new,
-                                        w->has_old ? &w->old : NULL, &w->evaluator->why);
+    rc = pl_declared_types_check_item(w->table->attributes, w->table->name, w->new,
+                                      w->has_old ? &w->old : NULL, &w->evaluator->why);
+    if (rc == 0 || !make_empty_lists(w))
+        return rc;
+    w->evaluator->why.text[0] = '\0';
+    return check_types(w);
 }
 
 /* Only DynamoDB's API and raw writes may store a time that never comes. `asked` is the item that before_write has got. */

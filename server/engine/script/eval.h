@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "engine/script/functions.h"
+#include "engine/script/sandbox/limits.h"
 
 /**
  * EVAL: runs a client's Lua source as a procedure, in a Lua state that lives only for this run. That state has no modules and
@@ -15,6 +16,7 @@ struct pl_eval_options {
     uint32_t time_ms;    /* for the run. Compiling has the limit for loading a module */
     size_t memory_bytes; /* of the state */
     struct pl_clock clock;
+    struct pl_feature_source features;
 };
 
 /**

@@ -165,7 +165,7 @@ static void push_item(lua_State *L, const struct call *call, const struct pl_ite
         lua_pushnil(L);
     } else if (call->functions->definition != NULL) {
         pl_item_push_copy(L, *item);
-        pl_stored_adapt(L, table, *item);
+        pl_stored_adapt(L, table, *item, call->functions->sandbox);
     } else {
         pl_item_push(L, call->functions->loan, table, item);
     }
@@ -603,8 +603,13 @@ static void take_outcome(lua_State *L, struct call *call)
     else if (call->routine != NULL && !lua_isnil(L, 2))
         report_wrong_message(L, call, "the message of a refusal must be a string");
     else
-        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s" PL_WORDS_RETURNED_FALSE,
-                                 push_position(L, call), call->what);
+        call->rc = pl_reason_set(
+            call->why, PL_EREJECTED, "%s: %s" PL_WORDS_RETURNED_FALSE "%s", push_position(L, call),
+            call->what,
+            call->routine != NULL && call->routine->http == NULL
+                ? ", which refuses the call and undoes its writes. To answer with false, put it into a "
+                  "table, as in return { liked = false }"
+                : "");
 }
 
 /* A task that ignores the failure of its last request, or just returns it, fails at that request's line. */

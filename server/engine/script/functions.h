@@ -73,7 +73,7 @@ struct pl_script_http {
     struct pl_reason error; /* of the function's latest request, with file and line; empty if it succeeded */
 };
 
-/** Ends the message of a function that has refused without one. */
+/** In the message of a function that has refused without one. */
 #define PL_WORDS_RETURNED_FALSE " returned false"
 
 /** The arguments and the result of a routine. */

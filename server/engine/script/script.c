@@ -746,6 +746,7 @@ static struct pl_script *copy(const struct pl_script *script, struct pl_script_l
 
     limits.settings = script->limits.settings;
     limits.program = script->limits.program;
+    limits.features = script->limits.features;
     made = new_script(&limits, clock, script->log, &script->files);
     if (made != NULL)
         made->has_loaded = true;

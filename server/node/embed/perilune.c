@@ -534,6 +534,11 @@ const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *
     return db != NULL && db->transaction.run != NULL ? &db->transaction : NULL;
 }
 
+pl_feature_set pl_perilune_features(const struct pl_perilune *db)
+{
+    return db == NULL ? 0 : pl_node_features(db->node);
+}
+
 static struct pl_item keep_duplicate(struct pl_perilune *db, struct pl_item duplicate)
 {
     if (duplicate.bytes.len > sizeof db->duplicate)

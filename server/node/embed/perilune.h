@@ -100,6 +100,9 @@ void pl_perilune_end(struct pl_perilune_call *call);
 int pl_perilune_begin_transaction(struct pl_perilune *db, uint32_t conflicts);
 /** The callbacks of the open transaction, or of the program's running function. NULL: there is none, or `db` is NULL. */
 const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *db);
+
+/** Those of base/feature.h. `db` may be NULL. */
+pl_feature_set pl_perilune_features(const struct pl_perilune *db);
 /**
  * Commit, or roll back if `rc`, the function's result, is an error. Returns the outcome, with its message in
  * `why`. After PL_ECONFLICT the function may run again. If a unique index has refused the commit, `*duplicate` becomes

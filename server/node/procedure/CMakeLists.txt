@@ -7,6 +7,7 @@ add_library(pl_node_procedure STATIC
   live_read.c
   lookup.c
   migrated.c
+  one_state.c
   page.c
   page_hits.c
   page_rows.c

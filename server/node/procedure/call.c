@@ -172,7 +172,7 @@ static int conclude_route(struct run *run, const struct pl_routine *route, int r
 
     if (rc == 0 && pl_route_response_decode(run->arguments.result.payload, &response) &&
         response.status >= FIRST_ERROR_STATUS)
-        pl_write_buffer_clear(&run->runner->buffer);
+        pl_runner_discard_writes(run->runner);
     pl_procedure_call_of(run->op)->route = pl_arena_copy(&run->op->arena, pl_str(route->name));
     return pl_procedure_call_of(run->op)->route.data == NULL ? PL_ENOMEM : rc;
 }
@@ -238,7 +238,7 @@ static int call_function(struct run *run, const struct pl_eval_options *eval, st
              ? pl_eval(eval, op->asked.lua_source, &run->arguments, &run->db, &op->reply.text, why)
              : call_named(run, why);
     call->has_wrong_args = run->arguments.has_wrong_args;
-    call->has_refused = rc == PL_EREJECTED && run->runner->failure == 0;
+    call->has_refused = pl_runner_has_own_refusal(run->runner, rc, why);
     call->work = run->arguments.work;
     if (pl_call_is_live(op))
         return rc == 0 || rc == PL_EREJECTED ? conclude_live_read(run, rc, why)
@@ -281,6 +281,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
                                          .wants_snapshot = pl_procedure_call_of(op)->has_only_read,
                                          .is_live = pl_call_is_live(op),
                                          .waits_for_indexes = pl_call_is_live(op),
+                                         .has_result = true,
                                          .strict = true };
     struct run run = {
         .op = op,
@@ -311,6 +312,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
         begin_run(&run, options.wait);
     rc = call_function(&run, eval, &why);
     rc = pl_runner_outcome(runner, rc, &why);
+    pl_procedure_call_of(op)->has_outdated_scan = runner->one_state.has_outdated_scan;
     /* The script has redacted a refusal already. An EVAL could use the redaction to test its guesses of a setting. */
     if (runner->failure != 0 && rc != PL_EREJECTED && rc != PL_EINPROGRESS && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);
@@ -378,7 +380,10 @@ bool pl_procedure_retry(struct pl_operation *op)
         ++call->conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;
     op->reply.rc = pl_operation_refuse(
-        op, PL_ECONFLICT, "the procedure conflicted with other writes %d times, and wrote nothing",
-        PL_RUNNER_CONFLICTS_MAX);
+        op, PL_ECONFLICT, "the procedure conflicted with other writes %d times, and wrote nothing%s",
+        PL_RUNNER_CONFLICTS_MAX,
+        call->has_outdated_scan ? ": a table was written during its scan, so use a query, or pass "
+                                  "unvalidated = true if the items need not be of one moment"
+                                : "");
     return false;
 }

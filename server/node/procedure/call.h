@@ -28,11 +28,12 @@ struct pl_procedure_call {
     uint32_t restarts; /* see pl_procedure_retry() */
     bool
         needs_worker; /* its PL_ECONFLICT is no conflict: the shard could not run it directly, or has only fetched for it */
-    bool has_only_read;  /* in its last run that conflicted */
-    bool has_begun;      /* its last run has found the procedure */
-    bool has_refused;    /* the procedure itself has, and not one of its writes */
-    bool awaits_errand;  /* its next PL_ECONFLICT brings the answer, and is no conflict */
-    bool has_wrong_args; /* the caller's mistake, and not the procedure's */
+    bool has_only_read;     /* in its last run that conflicted */
+    bool has_outdated_scan; /* that was the conflict of its last run (one_state.h) */
+    bool has_begun;         /* its last run has found the procedure */
+    bool has_refused;       /* the procedure itself has, and not one of its writes */
+    bool awaits_errand;     /* its next PL_ECONFLICT brings the answer, and is no conflict */
+    bool has_wrong_args;    /* the caller's mistake, and not the procedure's */
     bool
         is_long; /* a limited run was too short for it (node/worker/limited_run.h), and it has not been woken since */
     bool skips_run;        /* its deadline has passed, so it only goes to the shard for its reply */

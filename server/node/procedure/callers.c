@@ -104,19 +104,11 @@ int pl_callers_check_session(const struct pl_caller *caller, struct pl_session_c
 
 /* ---- failures --------------------------------------------------------------------------------------- */
 
-static bool has_suffix(struct pl_bytes text, const char *suffix)
-{
-    size_t len = strlen(suffix);
-
-    return text.len >= len && memcmp(text.data + text.len - len, suffix, len) == 0;
-}
-
 void pl_callers_clean_own_refusal(struct pl_reason *why)
 {
     struct pl_item details;
 
-    if (has_suffix(pl_str(why->text), PL_WORDS_RETURNED_FALSE) &&
-        !pl_reason_details(why, PL_EREJECTED, &details))
+    if (strstr(why->text, PL_WORDS_RETURNED_FALSE) != NULL && !pl_reason_details(why, PL_EREJECTED, &details))
         pl_reason_set(why, PL_EREJECTED, REFUSED);
 }
 

@@ -21,12 +21,15 @@ struct pl_executor {
     bool (*is_spread)(struct pl_executor *executor);
     /** Sleep. False if the function should give up instead, because the node is stopping or no longer leads. */
     bool (*pause)(struct pl_executor *executor, uint32_t time_ms);
-    /** Begin or end reading from one unchanging state, which has all acknowledged writes. True if that has begun. Only on a worker. */
-    bool (*pin)(struct pl_executor *executor, bool pins);
+    /** Begin or end reading from one unchanging state, which has all acknowledged writes. This sets `pinned`. Only on a worker. */
+    void (*pin)(struct pl_executor *executor, bool pins);
+    /** Whether the database has this feature (base/feature.h). Only on a worker. */
+    bool (*has_feature)(struct pl_executor *executor, pl_feature_set feature);
     /** Keep the shard from waiting for the disk for the items of a prepared request. False: the run is abandoned instead. May be NULL. */
     bool (*load_items)(struct pl_executor *executor, struct pl_operation *request);
     /** Like `wait`, but other runs go on meanwhile, and the budget does not count it. Only a limited run has this. */
     void (*wait_suspended)(struct pl_executor *executor);
+    struct pl_snapshot *pinned;       /* from which all reads come. NULL: they see the newest state */
     struct pl_script_log *script_log; /* may be NULL */
     struct pl_run_lock *run_lock;     /* the node's; NULL in an engine without threads, and in a direct run */
     struct pl_run_lock *slice_lock;   /* the pool's (migrated.c). NULL like `run_lock` */

@@ -6,6 +6,7 @@
 #include "engine/execute/index_preview.h"
 #include "engine/execute/migrate.h"
 #include "engine/execute/prepare.h"
+#include "model/record.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/page.h"
 #include "node/procedure/read_ahead.h"
@@ -92,6 +93,56 @@ static void note_wait(struct pl_executor *executor, uint64_t began_ns, bool has_
         executor->excused_ns += waited_ns;
 }
 
+/* ---- snapshots ---------------------------------------------------------------------------------------- */
+
+/* 1 if one of the record's items is pending. */
+static int has_pending_item(const struct pl_write_view *view, const struct pl_table *table,
+                            struct pl_bytes key, struct pl_bytes record)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    uint32_t first = table->migration_count;
+    int rc = pl_record_open(record, &cursor);
+
+    while (rc == 0 && first == table->migration_count && pl_record_next(&cursor, &entry))
+        rc = pl_migrate_find_pending(view, table, &(struct pl_place){ key, entry.full_key }, &first);
+    return rc != 0 ? rc : first < table->migration_count;
+}
+
+/* The same for all that the entry of a read set covers. */
+static int has_pending(const struct pl_write_view *view, const struct pl_table *table,
+                       const struct pl_read *read)
+{
+    struct pl_bytes key = read->place.key, record;
+    int rc = read->is_range ? pl_snapshot_seek_in(view->snapshot, key, PL_KEY_PREFIX_BYTES, &key, &record)
+                            : pl_snapshot_get(view->snapshot, key, &record);
+
+    while (rc == 0 && (!read->is_range || pl_bytes_compare(key, read->place.full) < 0)) {
+        rc = has_pending_item(view, table, key, record);
+        if (rc == 0)
+            rc = read->is_range ? pl_snapshot_next(view->snapshot, &key, &record) : PL_ENOTFOUND;
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* False if the run reads from a snapshot in which these items are migrated. It gives up any other, which would never show them. */
+static bool needs_commit(struct pl_executor *executor, struct pl_bytes entries)
+{
+    struct pl_write_view view = { .snapshot = executor->pinned };
+    struct pl_read read;
+
+    while (executor->pinned != NULL && pl_read_set_take(&entries, &read)) {
+        const struct pl_table *table =
+            read.place.key.data[2] != PL_KIND_ITEM
+                ? NULL
+                : pl_tables_find_id(executor->tables(executor), pl_get_be32(read.place.key.data + 3));
+
+        if (table != NULL && has_pending(&view, table, &read) != 0)
+            executor->pin(executor, false);
+    }
+    return executor->pinned == NULL;
+}
+
 /* ---- commits ------------------------------------------------------------------------------------------ */
 
 enum { UNFINISHED = 1 };
@@ -130,7 +181,7 @@ static int commit_reads(struct pl_executor *executor, const struct pl_read_set *
     int rc = pl_buf_status(&reads->entries) != 0 ? pl_operation_fail(request, PL_ENOMEM, NULL)
                                                  : check_patience(executor, request);
 
-    if (rc == 0)
+    if (rc == 0 && needs_commit(executor, entries))
         rc = commit_slice(executor, entries, reads->item_count, false, request);
     while (rc == UNFINISHED) {
         if (executor->budget != NULL || !executor->pause(executor, 0))
@@ -167,7 +218,7 @@ static void begin_item(struct pl_executor *executor, const struct pl_table *tabl
     pl_operation_deinit(&get);
     item->commit = (struct pl_commit){ .reads = pl_buf_view(&item->reads.entries), .seed = item->reads.seed };
     item->op.plan.commit = &item->commit;
-    if (rc == 0)
+    if (rc == 0 && needs_commit(executor, item->commit.reads))
         executor->submit(executor, &item->op);
     else if (rc != PL_ECORRUPT) /* the request itself reports a wrong key */
         item->op.reply.rc = rc;

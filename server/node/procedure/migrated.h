@@ -13,6 +13,8 @@
  * its entries stay the same. That cannot find an item whose entry will only move onto the page. So a validated query of a local index migrates its whole partition key instead, and once the
  * migration is known to change an index's keys, only unvalidated reads and such queries of few items are answered.
  *
+ * A run that reads from a snapshot (one_state.h) sends no commit for items that are migrated in it, and gives it up for any other.
+ *
  * Such a commit is repeated slice by slice. Those waits do not count against the function's time limit, but against the executor's
  * `migration_patience_ms`. A run with a budget is abandoned if it needs a second slice, or a second page of a partition key.
  *

@@ -6,6 +6,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/wait.h"
 #include "engine/records/place.h"
+#include "engine/script/functions.h"
 #include "model/refusal.h"
 #include "node/procedure/fetch.h"
 #include "node/procedure/guesses.h"
@@ -15,6 +16,8 @@
 #include "node/procedure/run_lock.h"
 
 enum { EXCLUSIVE_AFTER_CONFLICTS = 2 };
+
+#define READS_ADVICE ": read less in each call, or pass unvalidated = true where no rule depends on the read"
 
 void pl_runner_deinit(struct pl_runner *runner)
 {
@@ -33,7 +36,7 @@ static bool is_spread(const struct pl_runner *runner)
 static bool has_conflicts_on_worker(const struct pl_runner *runner, uint32_t conflicts)
 {
     return runner->options.conflicts >= conflicts && !runner->executor->is_direct &&
-           runner->pinned_tables == NULL && !is_spread(runner);
+           runner->one_state.tables == NULL && !is_spread(runner);
 }
 
 /* Add the tables of `request` to the claim of an exclusive run. Other runs claim nothing. */
@@ -52,6 +55,13 @@ static struct pl_claim claim_tables(struct pl_runner *runner, struct pl_operatio
 static struct pl_claim end_claim(const struct pl_runner *runner)
 {
     return (struct pl_claim){ .run = runner->claimed_tables != 0 ? runner->reads.seed : 0 };
+}
+
+static void unlock(struct pl_runner *runner)
+{
+    if (runner->lock_generation != 0)
+        pl_run_lock_release(runner->executor->run_lock, runner->lock_generation);
+    runner->lock_generation = 0;
 }
 
 /* ---- failures --------------------------------------------------------------------------------------- */
@@ -78,20 +88,61 @@ static void fail_run(void *state, const struct pl_operation *request, int rc, st
             pl_commit_explain(pl_commit_find_refused(request, rc), site, cause_of(request, rc), &runner->why);
 }
 
+/* The function goes on, so that it can refuse the call in its own words. */
+static void note_refused_write(void *state, const struct pl_operation *write, int rc,
+                               struct pl_call_site site)
+{
+    struct pl_runner *runner = state;
+    int cause = cause_of(write, rc);
+
+    if (runner->failure == 0 && !runner->exceeds_limit && (cause == PL_ECONDITION || cause == PL_EREJECTED))
+        runner->refusal_hash = pl_key_hash(pl_str(pl_reason_text(write->reply.why, rc))) | 1;
+    fail_run(runner, write, rc, site);
+}
+
+static bool has_only_refused_write(const struct pl_runner *runner)
+{
+    return runner->refusal_hash != 0 && !runner->aborted;
+}
+
+bool pl_runner_has_own_refusal(const struct pl_runner *runner, int rc, const struct pl_reason *why)
+{
+    if (rc != PL_EREJECTED || runner->failure == 0)
+        return rc == PL_EREJECTED;
+    return has_only_refused_write(runner) && why != NULL &&
+           (pl_key_hash(pl_str(why->text)) | 1) != runner->refusal_hash &&
+           strstr(why->text, PL_WORDS_RETURNED_FALSE) == NULL;
+}
+
+void pl_runner_discard_writes(struct pl_runner *runner)
+{
+    pl_write_buffer_clear(&runner->buffer);
+    if (has_only_refused_write(runner))
+        runner->failure = 0;
+}
+
 static int exceed_limit(struct pl_runner *runner, struct pl_operation *request, const char *limit)
 {
     runner->exceeds_limit = true;
     return pl_operation_refuse(request, PL_ELIMIT, "%s", limit);
 }
 
+/* A run that needs no validation keeps its reads only as long as they fit, for a call that waits. */
 static int check_read_set(struct pl_runner *runner, struct pl_operation *request)
 {
-    if (runner->reads.item_count - runner->ahead.item_count > PL_READ_SET_ITEMS_MAX)
-        return exceed_limit(runner, request, "a transaction can read at most 10000 items");
-    if (runner->reads.size_bytes - runner->ahead.size_bytes > PL_TRANSACTION_BYTES_MAX ||
-        runner->reads.entries.len > PL_TRANSACTION_BYTES_MAX)
-        return exceed_limit(runner, request, "a transaction can read at most 4 MB");
-    return pl_buf_status(&runner->reads.entries);
+    struct pl_read_set *reads = &runner->reads;
+    bool has_too_many = reads->item_count - runner->ahead.item_count > PL_READ_SET_ITEMS_MAX;
+
+    if (!has_too_many && reads->size_bytes - runner->ahead.size_bytes <= PL_TRANSACTION_BYTES_MAX &&
+        reads->entries.len <= PL_TRANSACTION_BYTES_MAX)
+        return pl_buf_status(&reads->entries);
+    if (!runner->one_state.is_final)
+        return exceed_limit(runner, request,
+                            has_too_many ? "a transaction can read at most 10000 items" READS_ADVICE
+                                         : "a transaction can read at most 4 MB" READS_ADVICE);
+    pl_read_set_clear(reads);
+    runner->ahead = (struct pl_read_ahead){ 0 };
+    return 0;
 }
 
 /* ---- dry runs --------------------------------------------------------------------------------------- */
@@ -99,15 +150,16 @@ static int check_read_set(struct pl_runner *runner, struct pl_operation *request
 /* Then the dry run's own fetch is the only read of a BATCH_GET. */
 static bool fetches_items(const struct pl_runner *runner)
 {
-    return runner->pinned_tables != NULL || is_spread(runner);
+    return runner->one_state.tables != NULL || is_spread(runner);
 }
 
 /* A failure of the dry run itself, such as a refused earlier write, fails the run. */
-static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
+static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images,
+                        struct pl_read_set *reads)
 {
     struct pl_operation op;
     struct pl_dry_run asked = {
-        .writes = runner->buffer.found, .request = request, .images = images, .read_set = &runner->reads
+        .writes = runner->buffer.found, .request = request, .images = images, .read_set = reads
     };
     struct pl_commit commit = { .dry_run = &asked, .claim = claim_tables(runner, request) };
     uint32_t count;
@@ -139,7 +191,7 @@ static int send_dry_run(struct pl_runner *runner, struct pl_operation *request, 
 
 static int dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
 {
-    int rc = send_dry_run(runner, request, images);
+    int rc = send_dry_run(runner, request, images, &runner->reads);
 
     if (rc == 0)
         rc = check_read_set(runner, request);
@@ -160,7 +212,7 @@ int pl_runner_settle(struct pl_runner *runner, struct pl_operation *request, con
     if (rc == 0)
         rc = pl_migrate_items_of(runner->executor, &get);
     if (rc == 0)
-        rc = send_dry_run(runner, &get, NULL);
+        rc = send_dry_run(runner, &get, NULL, &runner->reads);
     if (rc != 0)
         pl_operation_fail(request, rc, get.reply.why);
     pl_operation_deinit(&get);
@@ -234,12 +286,15 @@ static bool creates_nothing(const struct pl_operation *write, struct pl_item ima
 
 static int buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
-    struct pl_item images[PL_TRANSACTION_CHILDREN_MAX];
+    struct pl_item room[PL_TRANSACTION_CHILDREN_MAX], *images = room;
     bool is_blind = pl_write_is_blind(request);
     uint32_t count;
     struct pl_operation *parts = pl_request_parts(request, &count);
     int rc = prepare_write(runner, request);
 
+    if (count > PL_TRANSACTION_CHILDREN_MAX &&
+        (images = pl_arena_alloc(&request->arena, count * sizeof *images)) == NULL)
+        return PL_ENOMEM;
     pl_request_set_actor(request, runner->options.actor, runner->options.cascade_depth);
     if (rc == 0 && !is_blind && is_spread(runner) &&
         (rc = pl_migrate_items_of(runner->executor, request)) != 0)
@@ -261,19 +316,58 @@ static int buffer_write(struct pl_runner *runner, struct pl_operation *request, 
 
 /* ---- reads ------------------------------------------------------------------------------------------ */
 
+static void note_unvalidated(struct pl_runner *runner)
+{
+    runner->has_unvalidated = true;
+    if (runner->options.wait != NULL)
+        runner->options.wait->must_poll = true;
+}
+
+/* An item that was fetched ahead is as new as a consistent get needs only if the commit validates it. */
+static bool skips_validation(const struct pl_operation *gets)
+{
+    return gets->asked.unvalidated && !gets->asked.consistent;
+}
+
+/* The dry run of a GET or BATCH_GET. What an earlier update makes of an item is stored, so that always needs validation. */
+static int get_at_shard(struct pl_runner *runner, struct pl_operation *gets)
+{
+    struct pl_read_set ignored = { .seed = runner->reads.seed };
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(gets, &count);
+    int rc = 0;
+
+    if (!skips_validation(gets))
+        return dry_run(runner, gets, NULL);
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        uint32_t found = pl_write_buffer_find(&runner->buffer, &parts[i].plan.place, 0);
+
+        if (found > 0)
+            rc = pl_runner_settle(runner, gets, runner->buffer.found[found - 1]);
+    }
+    if (rc == 0)
+        rc = send_dry_run(runner, gets, NULL, &ignored);
+    pl_read_set_deinit(&ignored);
+    if (rc == 0)
+        rc = check_read_set(runner, gets);
+    return rc != 0 ? rc : gets->reply.rc;
+}
+
 /* The ordinary read checks and charges the request, also when a dry run then replaces its result. */
 static int run_get(struct pl_runner *runner, struct pl_operation *get)
 {
-    bool reads_at_shard = has_conflicts_on_worker(runner, 1);
+    bool reads_at_shard = !skips_validation(get) && has_conflicts_on_worker(runner, 1);
     int rc;
 
-    if (!reads_at_shard)
+    if (skips_validation(get))
+        note_unvalidated(runner);
+    else if (!reads_at_shard)
         get->plan.read_set = &runner->reads;
     rc = pl_migrate_and_run(runner->executor, get);
     if (rc != 0)
         return rc;
     if (reads_at_shard || pl_write_buffer_has_item(&runner->buffer, &get->plan.place))
-        return dry_run(runner, get, NULL);
+        return get_at_shard(runner, get);
     return check_read_set(runner, get);
 }
 
@@ -291,12 +385,14 @@ static int run_gets(struct pl_runner *runner, struct pl_operation *request)
     pl_row_fn row = request->row;
     int rc;
 
+    if (skips_validation(request))
+        note_unvalidated(runner);
     request->row = NULL;
     rc = request->name == PL_OP_BATCH_GET && fetches_items(runner)
              ? prepare_batch(runner->executor, request)
              : pl_migrate_and_run(runner->executor, request);
     if (rc == 0)
-        rc = dry_run(runner, request, NULL);
+        rc = get_at_shard(runner, request);
     if (rc == 0 && request->reply.unprocessed > 0)
         rc = PL_ETHROUGHPUT; /* the unprocessed items would look absent */
     for (uint32_t i = 0; i < request->child_count && rc == 0 && request->name == PL_OP_BATCH_GET; i++)
@@ -460,7 +556,8 @@ static int read_with_writes(struct pl_runner *runner, struct pl_operation *query
 
 static int run_query(struct pl_runner *runner, struct pl_operation *query, uint32_t write_count)
 {
-    bool reads_ahead = query->asked.iteration != NULL && !query->asked.unvalidated;
+    bool reads_ahead =
+        query->asked.iteration != NULL && !query->asked.unvalidated && !runner->one_state.is_final;
     int rc;
 
     if (!query->asked.unvalidated)
@@ -532,6 +629,26 @@ static int run_lookup(struct pl_runner *runner, struct pl_operation *get)
     return rc != 0 ? rc : check_read_set(runner, get);
 }
 
+/* A trigger has no result, and a run that has written will fail. A search may lag. */
+static bool needs_one_state(const struct pl_runner *runner, const struct pl_operation *walk)
+{
+    return runner->options.has_result && runner->buffer.count == 0 && !walk->asked.unvalidated &&
+           walk->name != PL_OP_SEARCH;
+}
+
+static int run_in_one_state(struct pl_runner *runner, struct pl_operation *walk)
+{
+    int rc = pl_one_state_begin_page(runner, walk);
+
+    if (rc != 0)
+        return rc;
+    unlock(runner); /* or else exclusive runs would wait for a long scan */
+    rc = run_in_store(runner, walk);
+    if (rc == 0)
+        pl_one_state_end_page(runner, walk);
+    return rc;
+}
+
 static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
 {
     uint32_t write_count = count_visible_writes(runner, walk);
@@ -542,12 +659,14 @@ static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct 
     if (rc != 0)
         return rc;
     runner->has_scan |= walk->name != PL_OP_QUERY;
-    runner->has_unvalidated |= walk->asked.unvalidated || !can_be_validated(runner, walk);
-    if (runner->options.wait != NULL && runner->has_unvalidated)
-        runner->options.wait->must_poll = true;
+    if (walk->asked.unvalidated || !can_be_validated(runner, walk))
+        note_unvalidated(runner);
     if (can_be_validated(runner, walk))
         return run_query(runner, walk, write_count);
-    rc = walk->asked.text != NULL ? run_excused(runner, walk, run_in_store) : run_in_store(runner, walk);
+    if (needs_one_state(runner, walk))
+        rc = run_in_one_state(runner, walk);
+    else
+        rc = walk->asked.text != NULL ? run_excused(runner, walk, run_in_store) : run_in_store(runner, walk);
     if (rc == 0 && write_count > 0)
         rc = exceed_limit(
             runner, walk,
@@ -674,31 +793,6 @@ bool pl_runner_wait(void *state, int64_t until_ms)
 
 /* ---- the beginning and the end ---------------------------------------------------------------------- */
 
-/* A migration writes the items that a function is about to read, and a snapshot would not show that. */
-static void pin_snapshot(struct pl_runner *runner)
-{
-    struct pl_executor *executor = runner->executor;
-    struct pl_tables *tables = pl_tables_ref((struct pl_tables *)executor->tables(executor));
-    bool migrates = false;
-
-    for (uint32_t i = 0; i < tables->count; i++)
-        migrates = migrates || pl_table_migration_id(tables->tables[i]) != 0;
-    if (!migrates && executor->pin(executor, true))
-        runner->pinned_tables = tables;
-    else
-        pl_tables_unref(tables);
-}
-
-/* Newer tables may have an index or a migration that the snapshot lacks. Unvalidated reads would not notice that. */
-static int conclude_snapshot(struct pl_runner *runner, int rc, struct pl_reason *why)
-{
-    if (is_spread(runner) || runner->executor->tables(runner->executor) != runner->pinned_tables)
-        return pl_reason_set(why, PL_ECONFLICT, "%s", pl_error_sentence(PL_ECONFLICT));
-    if (runner->buffer.count == 0)
-        pl_read_set_clear(&runner->reads);
-    return rc;
-}
-
 /*
  * The seed also identifies a run, for its claim and for the writes that its loops see. A live read without conflicts has
  * neither. Such runs share one seed, so that their read sets can be compared.
@@ -726,7 +820,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->exceeds_limit = runner->aborted = runner->has_dry_run = runner->has_scan = false;
     runner->has_unvalidated = false;
     runner->failure = 0;
-    runner->features = 0;
+    runner->features = runner->refusal_hash = 0;
     runner->slow_reads_ns = 0;
     runner->ahead = (struct pl_read_ahead){ 0 };
     executor->migration_wait_ns = executor->excused_ns = executor->suspended_ns = 0;
@@ -734,17 +828,18 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->reads.seed = choose_seed(runner);
     /* A run that fails or waits may still be validated, so every other one is exclusive. */
     if (options->wants_snapshot && options->conflicts % 2 == 1 && has_conflicts_on_worker(runner, 1))
-        pin_snapshot(runner);
-    if (executor->run_lock != NULL && runner->pinned_tables == NULL && !is_spread(runner))
+        pl_one_state_pin(runner);
+    if (executor->run_lock != NULL && runner->one_state.tables == NULL && !is_spread(runner))
         runner->lock_generation =
             pl_run_lock_acquire(executor->run_lock, options->conflicts >= EXCLUSIVE_AFTER_CONFLICTS);
     return (struct pl_db_callbacks){ .run = run_request,
-                                     .refused = fail_run,
+                                     .refused = note_refused_write,
                                      .failed = note_error,
                                      .tables = newest_tables,
                                      .state = runner,
                                      .aborted = &runner->aborted,
-                                     .paused_ms = &runner->paused_ms };
+                                     .paused_ms = &runner->paused_ms,
+                                     .is_transaction = true };
 }
 
 int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
@@ -753,19 +848,12 @@ int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
         pl_read_set_clear(&runner->reads); /* its last entry is incomplete */
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
     }
-    if (runner->failure != 0)
+    if (runner->failure != 0 && !pl_runner_has_own_refusal(runner, rc, why))
         return pl_reason_copy(why, runner->failure, &runner->why);
     if (rc == 0 && runner->buffer.count > 0 && runner->unvalidated.text[0] != '\0')
         return pl_reason_set(why, PL_EINVALID, "%s", runner->unvalidated.text);
     runner->paused_ms = 0;
-    return runner->pinned_tables != NULL ? conclude_snapshot(runner, rc, why) : rc;
-}
-
-static void unlock(struct pl_runner *runner)
-{
-    if (runner->lock_generation != 0)
-        pl_run_lock_release(runner->executor->run_lock, runner->lock_generation);
-    runner->lock_generation = 0;
+    return pl_one_state_conclude(runner, rc, why);
 }
 
 void pl_runner_suspend(struct pl_runner *runner)
@@ -786,11 +874,7 @@ void pl_runner_resume(struct pl_runner *runner)
 void pl_runner_end(struct pl_runner *runner)
 {
     unlock(runner);
-    if (runner->pinned_tables != NULL) {
-        runner->executor->pin(runner->executor, false);
-        pl_tables_unref(runner->pinned_tables);
-        runner->pinned_tables = NULL;
-    }
+    pl_one_state_end(runner);
     runner->options.history = NULL;
     runner->claimed_tables = runner->awaited_tables = 0;
     pl_write_buffer_clear(&runner->buffer);

@@ -5,6 +5,7 @@
 #include "engine/execute/commit.h"
 #include "engine/script/db/bind_db.h"
 #include "node/procedure/executor.h"
+#include "node/procedure/one_state.h"
 #include "node/procedure/read_ahead.h"
 #include "node/procedure/write_buffer.h"
 
@@ -21,6 +22,7 @@
  * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
  * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
  * A call that has only read gets a snapshot for its second run, and needs no validation if it again writes nothing.
+ * One that scans or reads a global index gets it at once (one_state.h).
  * A direct run needs none of this, because all its reads see those writes.
  * With several groups, reads go to their owners, a dry run first fetches its items (fetch.h), and a commit that
  * conflicts again reserves its read set for the next run.
@@ -38,6 +40,7 @@ struct pl_runner_options {
     struct pl_wait *wait;              /* of a call that may wait (engine/execute/wait.h). Otherwise NULL */
     bool wants_snapshot;               /* the last run wrote nothing */
     bool is_live;                      /* a live read: a write fails the run */
+    bool has_result;                   /* so its scans must show one state (one_state.h) */
     bool strict;                       /* a run that writes must mark the reads that cannot be validated */
     bool waits_for_indexes; /* an index that is being backfilled fails the run with a transient error */
     bool can_split; /* the caller divides a run with too many writes, so repeated updates are not combined */
@@ -59,19 +62,20 @@ struct pl_runner {
     bool has_dry_run;     /* the run has made one */
     bool has_scan;        /* or a search */
     bool has_unvalidated; /* it has made a read that the commit does not validate */
+    struct pl_one_state one_state;
 
     /* Private. */
-    struct pl_arena arena;           /* of the buffered writes, unless the options have one */
-    uint64_t lock_generation;        /* 0: the run lock is not held */
-    bool is_suspended;               /* it has given up its share of the run lock */
-    struct pl_tables *pinned_tables; /* a reference, while the run reads from a snapshot. Otherwise NULL */
-    bool aborted;                    /* the function must end at once */
-    uint64_t claimed_tables;         /* by this exclusive run (engine/execute/commit.h) */
-    uint64_t awaited_tables;         /* those of them whose earlier writes are all applied */
-    pl_feature_set features;         /* that its requests have asked for */
-    int failure;                     /* makes the run fail, whatever the function does */
-    uint32_t paused_ms;              /* of the current request */
-    uint64_t slow_reads_ns;          /* of the run: what its time limit has not counted */
+    struct pl_arena arena;    /* of the buffered writes, unless the options have one */
+    uint64_t lock_generation; /* 0: the run lock is not held */
+    bool is_suspended;        /* it has given up its share of the run lock */
+    bool aborted;             /* the function must end at once */
+    uint64_t claimed_tables;  /* by this exclusive run (engine/execute/commit.h) */
+    uint64_t awaited_tables;  /* those of them whose earlier writes are all applied */
+    pl_feature_set features;  /* that its requests have asked for */
+    int failure;              /* makes the run fail, whatever the function does */
+    uint64_t refusal_hash; /* if that is a refused write: of the message that the function got. Otherwise 0 */
+    uint32_t paused_ms;    /* of the current request */
+    uint64_t slow_reads_ns; /* of the run: what its time limit has not counted */
     struct pl_read_ahead ahead;
     struct pl_reason why;           /* of `failure` */
     struct pl_reason unvalidated;   /* the error if a strict run writes; empty: it may write */
@@ -86,6 +90,12 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
 
 /** The callback for db:wait(), which only a procedure gets. `state` is the runner. */
 bool pl_runner_wait(void *state, int64_t until_ms);
+
+/** Whether the function has ended with a refusal of its own. After a refused write, that takes a message of its own. */
+bool pl_runner_has_own_refusal(const struct pl_runner *runner, int rc, const struct pl_reason *why);
+
+/** The function's result reports an error, so its writes are dropped, and a refused one among them does not fail the run. */
+void pl_runner_discard_writes(struct pl_runner *runner);
 
 /** The result of the run, given the function's own result in `rc` and `why`. */
 int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why);

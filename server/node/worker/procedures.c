@@ -85,7 +85,8 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
     procedures->counts = counts;
     procedures->eval = (struct pl_eval_options){ .time_ms = (uint32_t)options->settings->trigger_time_ms,
                                                  .memory_bytes = options->settings->script_memory_bytes,
-                                                 .clock = pl_workers_script_clock(&procedures->pool) };
+                                                 .clock = pl_workers_script_clock(&procedures->pool),
+                                                 .features = { pl_workers_features, &procedures->pool } };
     pthread_mutex_init(&procedures->lock, NULL);
     for (uint32_t i = 0; i < procedures->pool.capacity; i++)
         pl_timed_wait_cond_init(&procedures->wake[i]);

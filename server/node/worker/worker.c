@@ -368,23 +368,55 @@ static bool pause_function(struct pl_executor *executor, uint32_t time_ms)
     return !atomic_load(&worker->pool->stopping) && (lead == NULL || pl_lead_lasts(lead, term));
 }
 
-static bool pin(struct pl_executor *executor, bool pins)
+/* Only the shard knows whether the data has a part of a transaction, after it has come back to one group. */
+static bool pin_at_shard(struct pl_executor *executor, struct pl_snapshot *snapshot)
+{
+    struct pl_commit commit = { .pinned = snapshot };
+    struct pl_operation op;
+    bool is_pinned;
+
+    pl_operation_init(&op, PL_OP_COMMIT);
+    op.plan.commit = &commit;
+    is_pinned =
+        pl_executor_run(executor, &op) == 0 && commit.pinned != NULL && pl_snapshot_is_renewed(snapshot);
+    pl_operation_deinit(&op);
+    return is_pinned;
+}
+
+static bool pin_here(struct pl_snapshot *snapshot)
+{
+    do {
+        if (pl_snapshot_renew(snapshot) != 0)
+            return false;
+        pl_snapshot_pin(snapshot);
+    } while (!pl_snapshot_is_current(snapshot));
+    return true;
+}
+
+static void pin(struct pl_executor *executor, bool pins)
 {
     struct pl_router *router =
         pl_attachment_router(pl_container_of(executor, struct pl_worker, executor)->attachment);
-    struct pl_commit commit = { .pinned = pl_router_keep_snapshot(router, pins) };
-    struct pl_operation op;
+    struct pl_snapshot *snapshot = pl_router_keep_snapshot(router, pins);
 
+    executor->pinned = NULL;
     if (!pins)
-        return false;
-    pl_operation_init(&op, PL_OP_COMMIT);
-    op.plan.commit = &commit;
-    pins =
-        pl_executor_run(executor, &op) == 0 && commit.pinned != NULL && pl_snapshot_is_renewed(commit.pinned);
-    pl_operation_deinit(&op);
-    if (!pins)
+        return;
+    if (snapshot != NULL && (pl_router_tables(router)->catalog_version != 0 ? pin_at_shard(executor, snapshot)
+                                                                            : pin_here(snapshot)))
+        executor->pinned = snapshot;
+    else
         pl_router_keep_snapshot(router, false);
-    return pins;
+}
+
+pl_feature_set pl_workers_features(const void *pool)
+{
+    return pl_datadir_features(((const struct pl_workers *)pool)->options.attachments->replica->dir);
+}
+
+static bool has_feature(struct pl_executor *executor, pl_feature_set feature)
+{
+    return (pl_workers_features(pl_container_of(executor, struct pl_worker, executor)->pool) & feature) != 0;
 }
 
 /* ---- starting and stopping -------------------------------------------------------------------------- */
@@ -403,6 +435,7 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                               .is_spread = is_spread,
                               .pause = pause_function,
                               .pin = pin,
+                              .has_feature = has_feature,
                               .load_items = options->threads ? load_items : NULL,
                               .script_log = options->script_log,
                               .run_lock = options->threads ? options->run_lock : NULL,

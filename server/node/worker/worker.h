@@ -99,6 +99,9 @@ void pl_workers_deinit(struct pl_workers *pool);
 /** The clock for the workers' Lua states. It ends their time limits when the pool is stopping. */
 struct pl_clock pl_workers_script_clock(struct pl_workers *pool);
 
+/** The features of the database, for a struct pl_workers whose workers are attached. Any thread. */
+pl_feature_set pl_workers_features(const void *pool);
+
 /** One set of modules for each worker of a pool, or none at all. Begin with zeroes. */
 struct pl_worker_scripts {
     struct pl_script *all[PL_WORKERS_MAX];

@@ -173,7 +173,8 @@ describe("a value", function()
     refused(".a[2].b: a function cannot be stored", { a = { 1, { b = print } } })
     refused(": this userdata cannot be stored", io.stdout)
     refused(": the table has both list elements and names", { 1, 2, a = 3 })
-    refused(": the list has holes: perilune.null stands for nothing", { 1, nil, 3 })
+    refused(": the list has holes: leave out the elements that are nil, or put perilune.null in their place",
+      { 1, nil, 3 })
     local loop = {}
     loop.again = loop
     local _, why, code = db:put("Things", { P = "p", V = loop })

@@ -177,6 +177,15 @@ local METHODS = {
   wait = "if run.may_wait then db:wait() end",
 }
 
+local READS = { "get", "query", "query_page", "scan", "scan_page", "count", "batch_get" }
+
+--- In a way that only returns what it has seen, such a program needs no `unvalidated`, and then reads one state.
+local function read_only(program)
+  local generator = METHODS[draw.pick(READS)]
+  if type(generator) == "table" then generator = draw.pick(generator) end
+  return (generator(program):gsub("unvalidated = true", "unvalidated = not run.only_returns"))
+end
+
 --- A program for two of the tables: its `statements`, those that put its first items (`seeds`), and its `tables`.
 function requests.program(tables, id)
   local first, second = tables[id % #tables + 1], draw.pick(tables)
@@ -189,7 +198,9 @@ function requests.program(tables, id)
       seeds[#seeds + 1] = ("assert(db:put(%s, %s))"):format(definition.table, values.item(key))
     end
   end
-  for i = 1, math.random(4, 12) do statements[i] = draw.one("method", METHODS, program) end
+  for i = 1, math.random(4, 12) do
+    statements[i] = id % 6 == 2 and read_only(program) or draw.one("method", METHODS, program)
+  end
   return { statements = table.concat(statements, "\n"), seeds = table.concat(seeds, "\n"), tables = { first, second } }
 end
 

@@ -14,6 +14,13 @@ local NOTES = "return { table = 'Notes', partition_key = 'P:S', ttl = require 'l
 
 local function has(part, text) assert.matches(part, text, 1, true) end
 
+local function files()
+  local all = mistaken.files(mistaken.NEW_ROWS)
+  all["nulls.lua"] = [[return { edition = 2027, procedures = { has_v = function(db)
+    return { db:get("Things1", { P = "n" }).V ~= perilune.null } end } }]]
+  return all
+end
+
 local function ask(node, request)
   return eventually("an answer to " .. request, function()
     local client <close> = line_client.connect(node.address)
@@ -25,25 +32,27 @@ end
 
 local function describe_all(node)
   local all = {}
-  for i in ipairs(mistaken.ROWS) do all[i] = ask(node, "DESCRIBE Things" .. i):gsub('"items?_?%w*":%d+', "") end
+  for i in ipairs(mistaken.NEW_ROWS) do
+    all[i] = ask(node, "DESCRIBE Things" .. i):gsub('"items?_?%w*":%d+', ""):gsub(',"atomic":true', "")
+  end
   return all
 end
 
 local function lists_findings(node)
   local problems = ask(node, "PROBLEMS")
-  assert.are.equal(#mistaken.ROWS, select(2, problems:gsub('"kind":"module"', "")), problems)
+  assert.are.equal(#mistaken.NEW_ROWS + 1, select(2, problems:gsub('"kind":"module"', "")), problems)
 end
 
 --- It ends with the same files for the tables of `mistaken`.
 local function refuses_only_changed_code(node, scripts)
-  local m1 = mistaken.files()["m1.lua"]
+  local m1 = files()["m1.lua"]
   scratch.write_scripts(scripts, { ["notes.lua"] = NOTES, ["lib/ttl.lua"] = "return 'Until'" })
   assert.are.equal("OK", ask(node, "RELOAD"))
   scratch.write_scripts(scripts, { ["lib/ttl.lua"] = "return '30d'" })
   has("notes.lua:1: ttl names", ask(node, "RELOAD"))
   scratch.write_scripts(scripts, { ["lib/ttl.lua"] = "return 'Until'", ["m1.lua"] = m1 .. "-- edited" })
-  has("m1.lua:2: ttl names", ask(node, "RELOAD CHECK"))
-  has("m1.lua:2: ttl names", ask(node, "RELOAD"))
+  has("m1.lua:2: the variable ExpiresAt", ask(node, "RELOAD CHECK"))
+  has("m1.lua:2: the variable ExpiresAt", ask(node, "RELOAD"))
   scratch.write_scripts(scripts, { ["m1.lua"] = m1 })
 end
 
@@ -52,7 +61,7 @@ describe("accepted code #upgrade #direct", function()
 
   it("loads on a single server, in a program and after a restore, and can go back", function()
     if not PREVIOUS then return pending "PL_PREVIOUS names no older server" end
-    local scripts, folder, node = scratch.scripts(mistaken.files()), scratch.directory(), nil
+    local scripts, folder, node = scratch.scripts(files()), scratch.directory(), nil
     local function start(program, data)
       if node then assert.are.equal(0, node:stop()) end
       node = server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http 127.0.0.1:0 --partitions 1 " ..
@@ -88,14 +97,24 @@ describe("accepted code #upgrade #direct", function()
     local said, code = server.execute(("%s check %s/data"):format(PREVIOUS, folder))
     assert.are.equal(0, code, said)
 
-    scratch.write_scripts(scripts, { ["m2.lua"] = mistaken.files()["m2.lua"] .. "-- edited" })
+    assert(start(server.program), log())
+    assert.are.equal("OK", ask(node, 'PUT Things1 {"P":"n","V":null}'))
+    said, code = server.execute(("%s upgrade --connect %s </dev/null"):format(server.program, node.address))
+    assert.matches("nulls.lua:2: after perilune upgrade.*%-%-yes", said)
+    assert.are.same({ 1, "OK [false]" }, { code, ask(node, "CALL has_v") })
+    assert.are.equal(0, select(2, server.run("upgrade", "--connect", node.address, "--yes")))
+    assert.are.equal("OK [true]", ask(node, "CALL has_v"))
+    assert.does_not.match('"upgrade"', ask(node, "PROBLEMS"))
+    assert(start(server.program), log())
+
+    scratch.write_scripts(scripts, { ["m2.lua"] = files()["m2.lua"] .. "-- edited" })
     assert.is_nil(start(server.program))
-    has("m2.lua:2: ttl names", log())
+    has("m2.lua:2: edition: there is no such field", log())
   end)
 
   it("loads in a ring that is upgraded one node at a time, and can go back", function()
     if not PREVIOUS then return pending "PL_PREVIOUS names no older server" end
-    local scripts = scratch.scripts(mistaken.files())
+    local scripts = scratch.scripts(files())
     local _, nodes = ring.open("--voters", "3", "--partitions", "4", "--scripts", scripts)
     finally(ring.close)
     for _, name in ipairs(NAMES) do ring.programs[name] = PREVIOUS end

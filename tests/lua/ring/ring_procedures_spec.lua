@@ -9,6 +9,7 @@ local must, says = ring.must, cluster.says
 local folder, nodes, scripts, client
 
 local PARTITIONS = 8
+local ADVICE = ": read less in each call, or pass unvalidated = true where no rule depends on the read"
 
 local PROCEDURES = [[
 local function key(id) return { id = id } end
@@ -187,8 +188,8 @@ describe("a procedure in a ring with several groups", function()
       bad_key = "ValidationException p.lua:9: get from Things",
       rejected = "WriteRejectedException p.lua:10: put to Things: it is bad",
       own_range = "LimitExceededException p.lua:11: scan of Lines: a query, scan or count cannot see",
-      many = "LimitExceededException p.lua:12: query of Lines: a transaction can read at most 10000 items",
-      large = "LimitExceededException p.lua:13: get from Things: a transaction can read at most 4 MB",
+      many = "LimitExceededException p.lua:12: query of Lines: a transaction can read at most 10000 items" .. ADVICE,
+      large = "LimitExceededException p.lua:13: get from Things: a transaction can read at most 4 MB" .. ADVICE,
       scan = "ValidationException p.lua:14: scan of Lines: a procedure that writes",
     } do
       says(client:ask('CALL fail {"case":"%s"}', case), "ERR " .. sentence)

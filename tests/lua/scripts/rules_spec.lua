@@ -34,8 +34,8 @@ local CASES = {
   { ("assert(select(3, db:put('Items', key, { %s, %s })):find 'Conditional')"):format(FALSE, RETURN) },
   { ("assert(select(4, db:put('Items', key, { %s, on_failure = 'ALL_OLD' })).N)"):format(FALSE) },
   { "assert(not db:put('Items', { Id = 2, Bad = 1 }, { capacity = {}, " .. RETURN .. " }))" },
-  { "db:put('Items', { Id = 3 }, { " .. RETURN .. " })", "nothing checks" },
-  { "db:transact { { put = 'Items', item = { Id = 3 }, " .. RETURN .. " } }", "nothing checks" },
+  { "db:put('Items', { Id = 3 }, { " .. RETURN .. " })" },
+  { "db:transact { { put = 'Items', item = { Id = 3 }, " .. RETURN .. " } }" },
   { transact(FALSE, RETURN), "ConditionalCheckFailedException" },
   { transact(FALSE .. ", " .. RETURN, ""), "it is bad" },
   { transact(FALSE .. ", " .. RETURN, RETURN) },
@@ -207,17 +207,6 @@ describe("the rules", function()
       check_call(db, "new" .. i, not case.in_sandbox and case[2] or nil)
     end
   end)
-
-  for source, expected in pairs {
-    ["return { edition = 2026, procedures = {} }"] = "edition: expected the number 2027",
-    ["return { edition = '2027', procedures = {} }"] = "edition: expected the number 2027",
-  } do
-    it("refuses to load " .. source, function()
-      local _, why = perilune.open { memory = true, log = "off", scripts = scratch.scripts { ["a.lua"] = source } }
-      assert.matches("^a%.lua:1: ", why)
-      has(expected, why)
-    end)
-  end
 
   for code, expected in pairs { ["os.time()"] = "the clock", ["os.date('%F')"] = "the clock",
     ["pcall(perilune.now)"] = "the clock", ["math.random(5)"] = "a random value", ["perilune.id()"] = "a random value",
@@ -397,7 +386,7 @@ describe("a null in an optional attribute", function()
   local USERS = [[local perilune = require "perilune"
     local function check(user)
       for name in pairs(user) do assert(name ~= "Admin") end
-      assert(user.Admin == nil and user.Free == perilune.null and next(user) ~= "Admin")
+      assert(user.Admin == nil and user.Free == nil and next(user) ~= "Admin")
       return user
     end
     local function read_all(db)

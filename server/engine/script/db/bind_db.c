@@ -6,8 +6,10 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/rules.h"
 #include "engine/script/library/bind_caller.h"
+#include "engine/script/modules/source.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
+#include "engine/script/values/bind_stored.h"
 #include "model/call_wait.h"
 
 #include <lauxlib.h>
@@ -117,6 +119,7 @@ static void begin(lua_State *L, int arg, enum pl_operation_name name, struct pl_
     call->rows = &request->rows;
     call->skips_blind_writes = db->callbacks->skips_blind_writes;
     call->is_of_procedure = db->callbacks->wait != NULL;
+    call->is_in_transaction = call->is_of_procedure || db->callbacks->is_transaction;
 }
 
 static int keep_row(struct pl_operation *op, struct pl_item item)
@@ -204,6 +207,11 @@ static const struct pl_table *find_table(const struct pl_call *call, struct pl_b
     return pl_db_find_table(request->db->callbacks, name);
 }
 
+static bool hides_all_nulls(const struct pl_call *call)
+{
+    return pl_stored_hides_all_nulls(call->sandbox);
+}
+
 static void end(struct pl_call *call)
 {
     struct pl_db_request *request = call->owner;
@@ -225,7 +233,8 @@ static const struct pl_call_engine engine = { .begin = begin,
                                               .refused = refused,
                                               .failed = failed,
                                               .call_failed = call_failed,
-                                              .find_table = find_table };
+                                              .find_table = find_table,
+                                              .hides_all_nulls = hides_all_nulls };
 
 /* ---- db --------------------------------------------------------------------------------------------- */
 
@@ -244,6 +253,10 @@ static int read_absent_method(lua_State *L)
         return pl_caller_push(L);
     if (lua_type(L, 2) != LUA_TSTRING || pl_rules_is_in_rock(L))
         return 0;
+    if (pl_source_is_among(pl_str(lua_tostring(L, 2)), " run_job stop_job "))
+        return pl_rules_raise(L, "db:", lua_tostring(L, 2),
+                              " is only for programs: to start work from a function, write an item that a "
+                              "webhook or a scheduled job acts on");
     return pl_rules_raise(L, "db has no method or field ", lua_tostring(L, 2),
                           ": check the name; " ARGUMENTS);
 }

@@ -40,7 +40,8 @@ struct pl_db_callbacks {
     struct pl_run_context *context; /* library/run_context.h. NULL unless it is a procedure or a task */
     const bool *aborted; /* may be NULL. If true after `run`, the function ends, whatever pcall does */
     const uint32_t
-        *paused_ms; /* may be NULL. So much of the last `run` does not count against the time limit */
+        *paused_ms;      /* may be NULL. So much of the last `run` does not count against the time limit */
+    bool is_transaction; /* so a batch may have any size */
     bool skips_blind_writes; /* a put, update or delete without options returns true, and does nothing else */
 };
 

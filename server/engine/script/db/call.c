@@ -107,9 +107,8 @@ void pl_call_push_item(lua_State *L, const struct pl_call *call, const struct pl
     pl_item_push_copy(L, item);
     if (op->name == PL_OP_GET && op == call->op)
         pl_spelling_watch_item(L);
-    /* An item without the byte that is the type of a null needs no search for its table. */
-    if (item.bytes.len > 0 && memchr(item.bytes.data, PL_TYPE_NULL, item.bytes.len) != NULL)
-        pl_stored_hide_nulls(L, pl_call_table(call, op), item);
+    if (pl_stored_may_have_null(item))
+        pl_stored_hide_nulls(L, pl_call_table(call, op), item, call->engine->hides_all_nulls(call));
 }
 
 int pl_call_fail(lua_State *L, int rc, const struct pl_reason *why)

@@ -30,7 +30,7 @@ struct pl_call {
     size_t copied_bytes;        /* see pl_call_count_copy() */
     bool lost;                  /* it is still running, so its reply must not be read */
     bool skips_blind_writes;    /* see struct pl_db_callbacks */
-    bool is_of_procedure;
+    bool is_of_procedure, is_in_transaction;
     bool is_of_program;  /* the own code of an embedding program makes it, outside of any transaction */
     const void *db_type; /* the engine's, kept from one call to the next */
     uint64_t good_conditions
@@ -55,6 +55,8 @@ struct pl_call_engine {
     void (*call_failed)(lua_State *L, struct pl_call *call, int rc);
     /** For pl_call_table(). */
     const struct pl_table *(*find_table)(const struct pl_call *call, struct pl_bytes name);
+    /** As pl_stored_hides_all_nulls(). */
+    bool (*hides_all_nulls)(const struct pl_call *call);
     /** db:transact(function). NULL: only an embedding program has it. */
     lua_CFunction transact;
 };

@@ -6,13 +6,14 @@
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
+#include "model/transaction.h"
 
 /*
  *     db:batch_get({ Users = { key, key } }, opts)                    { Users = { item } }
  *     db:batch_write({ Users = { put = { item }, delete = { key } } })   true
  *
  * A second result, in the form of the first argument, has what was not processed because there was no
- * throughput for it, or because it was beyond 16 MB.
+ * throughput for it, or because it was beyond 16 MB. In a transaction a batch may be empty, and has only the transaction's limits.
  */
 enum { REQUEST = 2, OPTIONS, BOX, BATCH_GET_MAX = 100, BATCH_WRITE_MAX = 25 };
 
@@ -66,7 +67,9 @@ static int walk_list(lua_State *L, struct batch *batch, struct pl_bytes table, e
         refuse_type(L, "batch: expected a list for", table);
     count = pl_call_list_length(L, -1, "batch");
     if (batch->room == 0) {
-        batch->count += (uint32_t)(count > BATCH_GET_MAX ? BATCH_GET_MAX + 1 : count);
+        batch->count += (uint32_t)count;
+        if (count > PL_TRANSACTION_WRITES_MAX || batch->count > PL_TRANSACTION_WRITES_MAX)
+            batch->count = PL_TRANSACTION_WRITES_MAX + 1;
         return 0;
     }
     for (lua_Integer i = 1; rc == 0 && i <= count; i++) {
@@ -133,10 +136,17 @@ static int take(lua_State *L, struct pl_call *call)
         return rc;
     total = batch.count;
     if (total == 0)
-        return pl_operation_refuse(call->op, PL_EINVALID, "The requestItems parameter is required for %s",
-                                   name);
-    if (total > most)
+        return call->is_in_transaction
+                   ? 0
+                   : pl_operation_refuse(call->op, PL_EINVALID,
+                                         "The requestItems parameter is required for %s", name);
+    if (total > most && !call->is_in_transaction)
         return too_many(call, name, most);
+    if (total > PL_TRANSACTION_WRITES_MAX)
+        return pl_operation_refuse(call->op, PL_ELIMIT,
+                                   "a transaction can %s at most %d items: divide the work, or use a job",
+                                   writes ? "write" : "read", PL_TRANSACTION_WRITES_MAX);
+    pl_call_count_copy(L, call, total * sizeof *call->op->children);
     call->op->children = pl_arena_zalloc(&call->op->arena, total, sizeof *call->op->children);
     if (call->op->children == NULL)
         return PL_ENOMEM;
@@ -157,7 +167,7 @@ static struct pl_call *run(lua_State *L, enum pl_operation_name name, uint32_t a
     rc = pl_options_read(L, OPTIONS, allowed, call);
     if (rc == 0)
         rc = take(L, call);
-    if (rc == 0)
+    if (rc == 0 && call->op->child_count > 0)
         rc = pl_call_run(L, call);
     if (rc == 0)
         pl_options_charge(L, OPTIONS, call);
@@ -166,14 +176,13 @@ static struct pl_call *run(lua_State *L, enum pl_operation_name name, uint32_t a
 }
 
 /* Every table of the request is in the result, even when none of its items exists. */
-static void push_tables(lua_State *L, const struct pl_operation *op)
+static void push_tables(lua_State *L)
 {
     lua_newtable(L);
-    for (uint32_t i = 0; i < op->child_count; i++) {
-        lua_pushlstring(L, op->children[i].asked.table_name.data, op->children[i].asked.table_name.len);
+    for (lua_pushnil(L); lua_next(L, REQUEST) != 0; lua_rawset(L, -4)) {
+        lua_copy(L, -2, -1);
         lua_newtable(L);
         pl_table_mark_list(L, -1);
-        lua_rawset(L, -3);
     }
 }
 
@@ -216,18 +225,17 @@ static int push_unprocessed(lua_State *L, const struct pl_operation *op, int res
 static int batch_get(lua_State *L)
 {
     int rc;
-    struct pl_call *call = run(L, PL_OP_BATCH_GET, PL_LUA_READING, &rc);
+    struct pl_call *call = run(L, PL_OP_BATCH_GET, PL_LUA_READING | PL_LUA_BIT(UNVALIDATED), &rc);
     struct pl_bytes rest = pl_buf_view(call->rows), table;
     struct pl_item item;
     uint32_t child;
 
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
-    push_tables(L, call->op);
+    push_tables(L);
     while (pl_rows_take(&rest, &child, &item)) {
         table = call->op->children[child].asked.table_name;
-        lua_pushlstring(L, table.data, table.len);
-        lua_rawget(L, -2);
+        push_field(L, table);
         pl_call_push_item(L, call, &call->op->children[child], item);
         lua_rawseti(L, -2, (lua_Integer)lua_rawlen(L, -2) + 1);
         lua_pop(L, 1);

@@ -6,6 +6,7 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_value.h"
+#include "model/blind_write.h"
 
 /* db:put(table, item, opts)  db:get(table, key, opts)  db:delete(table, key, opts)
  * db:update(table, key, expression, opts)
@@ -31,7 +32,7 @@ static int take(lua_State *L, struct pl_call *call, int argument, int options, u
 
 static int fail_write(lua_State *L, struct pl_call *call, int options, int rc)
 {
-    if (!pl_options_ask_back(L, options) || !pl_options_expect_failure(L, options, call->op, rc))
+    if (pl_write_is_blind(call->op) || !pl_options_expect_failure(L, options, call->op, rc))
         pl_call_refused(L, call, rc);
     return pl_call_fail_reply(L, call, rc);
 }
@@ -111,7 +112,7 @@ static int get_item(lua_State *L, bool may_raise)
 
     pl_diagnostics_take_arguments(L, 4);
     call = pl_call_begin(L, 1, PL_OP_GET);
-    rc = take(L, call, 3, 4, PL_LUA_READING | PL_LUA_BIT(ON_FAILURE));
+    rc = take(L, call, 3, 4, PL_LUA_READING | PL_LUA_BIT(ON_FAILURE) | PL_LUA_BIT(UNVALIDATED));
     if (rc == 0)
         rc = pl_call_run(L, call);
     if (rc != 0 && may_raise && call->is_of_program && !pl_options_have_on_failure(L, 4))

@@ -52,9 +52,3 @@ void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, 
         field, (int)name.len, name.data, before, (int)name.len, name.data, after);
     pl_rules_raise(L, message.text, "", "");
 }
-
-void pl_call_refuse_on_failure(lua_State *L)
-{
-    pl_rules_raise(L, "on_failure has no effect on a write that nothing checks", "",
-                   ": add a condition, or capacity = {} if only before_write can refuse it");
-}

@@ -20,7 +20,4 @@ static inline bool pl_name_looks_like_path(struct pl_bytes name)
 void pl_call_report_path(lua_State *L, const char *field, struct pl_bytes name, const char *before,
                          const char *after);
 
-/** For `on_failure` on a write whose refusal cannot be returned. */
-void pl_call_refuse_on_failure(lua_State *L);
-
 #endif

@@ -445,6 +445,9 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
         break;
     case PL_LUA_UNVALIDATED:
         op->asked.unvalidated = take_flag(L, "unvalidated");
+        if (op->asked.unvalidated && !call->is_of_program &&
+            (op->name == PL_OP_GET || op->name == PL_OP_BATCH_GET))
+            op->features |= PL_FEATURE_RELEASE_8; /* a leader of 0.7.0 would fail the function */
         break;
     case PL_LUA_AFTER:
         return op->asked.text != NULL ? take_cursor(L, call) : take_after(L, call);
@@ -579,22 +582,8 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
         pl_rules_raise(L, "args is ignored without a named condition", "",
                        ": add condition = \"@name\", or use values");
     if (has_on_failure && pl_write_is_blind(call->op) && !call->is_of_program)
-        pl_call_refuse_on_failure(L);
+        call->op->asked.report = PL_CAPACITY_TOTAL; /* so that the write is evaluated at once */
     return check_segment(L, index, call);
-}
-
-bool pl_options_ask_back(lua_State *L, int index)
-{
-    int top = lua_gettop(L);
-    bool asks;
-
-    if (!lua_istable(L, index))
-        return false;
-    asks = lua_getfield(L, index, "condition") != LUA_TNIL ||
-           lua_getfield(L, index, "capacity") != LUA_TNIL ||
-           (lua_getfield(L, index, "returns") == LUA_TSTRING && strcmp(lua_tostring(L, -1), "NONE") != 0);
-    lua_settop(L, top);
-    return asks;
 }
 
 bool pl_options_have_on_failure(lua_State *L, int index)

@@ -75,12 +75,6 @@ bool pl_options_inherit(lua_State *L, int index, uint32_t allowed);
  */
 int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *call);
 
-/**
- * Does a write with these options ask for a result, or want to handle a refusal? It does with a condition,
- * with `returns` (except "NONE") and with `capacity`.
- */
-bool pl_options_ask_back(lua_State *L, int index);
-
 bool pl_options_have_on_failure(lua_State *L, int index);
 
 /**

@@ -91,8 +91,8 @@ static void push_items(lua_State *L, const struct pl_call *call)
 {
     bool has_rows = call->rows->len > 0;
 
-    pl_rows_push_copy(L, pl_call_table(call, call->op), pl_buf_view(call->rows),
-                      has_rows ? (uint32_t)call->op->reply.count : 0);
+    pl_rows_push_copy(L, pl_call_table(call, call->op), call->engine->hides_all_nulls(call),
+                      pl_buf_view(call->rows), has_rows ? (uint32_t)call->op->reply.count : 0);
     if (!has_rows)
         pl_table_mark_list(L, -1); /* an empty table would count as a map */
 }

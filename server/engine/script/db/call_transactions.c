@@ -232,41 +232,6 @@ static int push_cancellation(lua_State *L, struct pl_call *call)
     return has_code ? 5 : 4;
 }
 
-/* True when it writes, has no item with a condition, and does not ask for the capacity used. */
-static bool counts_on_success(lua_State *L)
-{
-    bool writes = false, asks = pl_options_ask_back(L, OPTIONS);
-
-    for (lua_Integer i = 1; !asks && lua_rawgeti(L, REQUEST, i) == LUA_TTABLE; i++) {
-        asks = pl_options_ask_back(L, ENTRY);
-        writes = writes || lua_getfield(L, ENTRY, "get") != LUA_TSTRING;
-        lua_settop(L, BOX);
-    }
-    lua_settop(L, BOX);
-    return writes && !asks;
-}
-
-/* `i` counts from 0. */
-static bool has_on_failure(lua_State *L, uint32_t i)
-{
-    bool has;
-
-    lua_rawgeti(L, REQUEST, (lua_Integer)i + 1);
-    has = pl_options_have_on_failure(L, -1);
-    lua_pop(L, 1);
-    return has;
-}
-
-static void check_on_failure(lua_State *L, const struct pl_operation *op)
-{
-    uint32_t i = 0;
-
-    while (i < op->child_count && !has_on_failure(L, i))
-        i++;
-    if (i < op->child_count && counts_on_success(L))
-        pl_call_refuse_on_failure(L);
-}
-
 static bool is_handled(lua_State *L, const struct pl_operation *op, uint32_t i)
 {
     bool is;
@@ -295,7 +260,7 @@ static bool has_unhandled_refusal(lua_State *L, struct pl_operation *op, int rc)
 
 static int refuse(lua_State *L, struct pl_call *call, int rc)
 {
-    if (!call->is_of_program && (counts_on_success(L) || has_unhandled_refusal(L, call->op, rc)))
+    if (!call->is_of_program && has_unhandled_refusal(L, call->op, rc))
         pl_call_refused(L, call, rc);
     if (rc != PL_ECANCELLED)
         return pl_call_fail_reply(L, call, rc);
@@ -343,8 +308,6 @@ static int transact(lua_State *L)
     rc = pl_options_read(L, OPTIONS, PL_LUA_BIT(TOKEN) | PL_LUA_BIT(CAPACITY), call);
     if (rc == 0)
         rc = take(L, call);
-    if (rc == 0 && !call->is_of_program)
-        check_on_failure(L, call->op);
     if (rc == 0)
         rc = pl_call_run(L, call);
     if (rc != 0)

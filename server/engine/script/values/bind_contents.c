@@ -7,6 +7,7 @@
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_copy.h"
 #include "engine/script/values/bind_record.h"
+#include "engine/script/values/bind_stored.h"
 
 #include <lauxlib.h>
 
@@ -243,7 +244,7 @@ bool pl_contents_are_hidden(lua_State *L, int index)
     lua_pop(L, 1);
     index = lua_absindex(L, index);
     luaL_checkstack(L, STACK_SLOTS, NULL);
-    if (is_empty(L, index)) {
+    if (is_empty(L, index) && !pl_stored_is_adapted(L, index)) {
         if (luaL_getmetafield(L, index, "__index") == LUA_TNIL)
             lua_pushnil(L);
         are_hidden = type_of_metafield(L, index, "__pairs") != LUA_TNIL &&
@@ -265,6 +266,9 @@ void pl_contents_check(lua_State *L, int index, const char *what)
         return;
     lua_pop(L, 1);
     pl_copy_if_view(L, index);
+    index = lua_absindex(L, index);
+    if (lua_istable(L, index) && pl_stored_push_with_nulls(L, index))
+        lua_replace(L, index);
     if (pl_contents_are_hidden(L, index))
         luaL_error(L, "%s: " PL_CONTENTS_HIDDEN, what);
     pl_contents_warn_inherited(L, index, what);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/values/bind_item.h"
 
-#include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/sandbox/globals.h"
@@ -151,7 +150,7 @@ void pl_item_view_push_copy(lua_State *L, const struct pl_item_view *view)
 {
     pl_sandbox_charge(L, view->value.payload.len);
     pl_value_push_copy(L, view->value);
-    pl_stored_adapt(L, view->table, (struct pl_item){ .bytes = view->value.payload });
+    pl_stored_adapt(L, view->table, (struct pl_item){ .bytes = view->value.payload }, pl_sandbox_of(L));
 }
 
 static struct pl_item_view *check_view(lua_State *L, int arg, const char *type)
@@ -177,6 +176,7 @@ static struct pl_item_view *check_self(lua_State *L, const char *type)
     return check_view(L, 1, type);
 }
 
+/* From `pairs` too. */
 static bool is_hidden(const struct pl_item_view *view, struct pl_bytes name, struct pl_value value)
 {
     return value.type == PL_TYPE_NULL && view->table != NULL &&
@@ -211,7 +211,8 @@ static int map_index(lua_State *L)
             pl_stored_check_absent(L);
         pl_spelling_check_view(L, view->value.payload);
         lua_pushnil(L);
-    } else if (is_hidden(view, name, value)) {
+    } else if (value.type == PL_TYPE_NULL && view->table != NULL &&
+               (pl_stored_hides_all_nulls(pl_sandbox_of(L)) || is_hidden(view, name, value))) {
         lua_pushnil(L);
     } else {
         push_child(L, view, value);
@@ -293,20 +294,13 @@ static int map_pairs(lua_State *L)
     return walk(L, MAP_TYPE, map_next);
 }
 
-/* Libraries tell a list from a map by its length. A module's own files may rely on the count, which earlier releases gave. */
+/* Libraries tell a list from a map by its length. A module's own files may expect the count, which 0.7.0 gave. */
 static int map_len(lua_State *L)
 {
-    struct pl_item_view *view = check_view(L, 1, MAP_TYPE);
-
-    if (view->value.payload.len == 0 || !pl_rules_is_read_by_lua(L)) {
-        lua_pushinteger(L, 0);
-        return 1;
-    }
-    if (pl_rules_is_new_place(L, "#"))
-        pl_diagnostics_warn(L, "# counts the attributes of a read-only map, but is 0 for any other map", "",
-                            ": count with pairs, or ask perilune.type whether it is a list");
-    pl_sandbox_charge(L, view->value.payload.len / SEARCH_DIVISOR);
-    lua_pushinteger(L, pl_value_count(view->value));
+    if (check_view(L, 1, MAP_TYPE)->value.payload.len > 0 && pl_rules_is_read_by_lua(L))
+        pl_rules_raise(L, "# does not count the attributes of a map", "",
+                       ": count with pairs, or ask perilune.type whether it is a list");
+    lua_pushinteger(L, 0);
     return 1;
 }
 

@@ -83,7 +83,8 @@ static bool push_row(lua_State *L, struct page *page, struct pl_item item)
     return has_null;
 }
 
-void pl_rows_push_copy(lua_State *L, const struct pl_table *table, struct pl_bytes rows, uint32_t count)
+void pl_rows_push_copy(lua_State *L, const struct pl_table *table, bool hides_all, struct pl_bytes rows,
+                       uint32_t count)
 {
     struct page page = { .list = lua_gettop(L) + 1 };
     lua_Integer place = 0;
@@ -95,7 +96,7 @@ void pl_rows_push_copy(lua_State *L, const struct pl_table *table, struct pl_byt
     lua_settop(L, page.list + SLOTS);
     while (pl_rows_take(&rows, &child, &item)) {
         if (push_row(L, &page, item))
-            pl_stored_hide_nulls(L, table, item);
+            pl_stored_hide_nulls(L, table, item, hides_all);
         lua_rawseti(L, page.list, ++place);
     }
     lua_settop(L, page.list);

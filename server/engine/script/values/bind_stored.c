@@ -2,6 +2,7 @@
 #include "engine/script/values/bind_stored.h"
 
 #include "engine/script/diagnostics/rules.h"
+#include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_value.h"
 
@@ -9,8 +10,15 @@
 
 enum { STACK_SLOTS = 8 };
 
-static const char
-    nulls_key; /* in the metatable of an adapted item: a table whose keys are the hidden names */
+/* In the metatable of an adapted item: a table whose keys are the hidden names. Its values say whether `pairs` gives the null. */
+static const char nulls_key;
+
+bool pl_stored_hides_all_nulls(struct pl_sandbox *sandbox)
+{
+    const struct pl_feature_source *features = &pl_sandbox_limits(sandbox)->features;
+
+    return features->get == NULL || (features->get(features->state) & PL_FEATURE_RELEASE_8) != 0;
+}
 
 void pl_stored_check_absent(lua_State *L)
 {
@@ -42,18 +50,54 @@ static bool push_hidden_names(lua_State *L, int index)
     return true;
 }
 
+/* The upvalue is a copy of the item with its nulls. So the walk goes on in the same order, whatever is assigned to those. */
+static int next_attribute(lua_State *L)
+{
+    enum { ITEM = 1, NAME };
+
+    luaL_checktype(L, ITEM, LUA_TTABLE);
+    for (lua_settop(L, NAME); lua_next(L, lua_upvalueindex(1)) != 0; lua_settop(L, NAME)) {
+        lua_copy(L, NAME, -1);
+        if (lua_rawget(L, ITEM) != LUA_TNIL)
+            return 2;
+        if (!push_hidden_names(L, ITEM))
+            continue;
+        lua_pushvalue(L, NAME);
+        lua_rawget(L, -2);
+        if (!lua_toboolean(L, -1))
+            continue;
+        lua_settop(L, NAME);
+        pl_null_push(L);
+        return 2;
+    }
+    lua_pushnil(L);
+    return 1;
+}
+
+static int walk_attributes(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    if (!pl_stored_push_with_nulls(L, 1))
+        lua_pushvalue(L, 1);
+    lua_pushcclosure(L, next_attribute, 1);
+    lua_pushvalue(L, 1);
+    return 2;
+}
+
 static int assign(lua_State *L);
 
 /* Pops the table of hidden names. */
 static void set_hidden_names(lua_State *L, int item)
 {
-    lua_createtable(L, 0, 3);
+    lua_createtable(L, 0, 4);
     lua_insert(L, -2);
     lua_rawsetp(L, -2, &nulls_key);
     lua_pushcfunction(L, read_absent);
     lua_setfield(L, -2, "__index");
     lua_pushcfunction(L, assign);
     lua_setfield(L, -2, "__newindex");
+    lua_pushcfunction(L, walk_attributes);
+    lua_setfield(L, -2, "__pairs");
     lua_setmetatable(L, item);
 }
 
@@ -80,14 +124,14 @@ static int assign(lua_State *L)
 }
 
 /* Move the nulls from the copy on top of the stack to a table of names, and push that. Pushes nothing if there are none. */
-static bool take_nulls(lua_State *L, struct pl_declared_types types, struct pl_bytes rest)
+static bool take_nulls(lua_State *L, struct pl_declared_types types, struct pl_bytes rest, bool hides_all)
 {
     int copy = lua_gettop(L);
     struct pl_value value;
     struct pl_bytes name;
 
     while (pl_attribute_take(&rest, &name, &value)) {
-        if (value.type != PL_TYPE_NULL || !pl_declared_types_is_optional(types, name))
+        if (value.type != PL_TYPE_NULL || !(hides_all || pl_declared_types_is_optional(types, name)))
             continue;
         luaL_checkstack(L, STACK_SLOTS, NULL);
         if (lua_gettop(L) == copy)
@@ -96,7 +140,7 @@ static bool take_nulls(lua_State *L, struct pl_declared_types types, struct pl_b
         lua_pushvalue(L, -1);
         lua_pushnil(L);
         lua_rawset(L, copy);
-        lua_pushboolean(L, true);
+        lua_pushboolean(L, !pl_declared_types_is_optional(types, name));
         lua_rawset(L, copy + 1);
     }
     return lua_gettop(L) > copy;
@@ -109,13 +153,14 @@ static bool is_in_partial_project(lua_State *L)
     return rules != NULL && rules->index != NULL;
 }
 
-void pl_stored_hide_nulls(lua_State *L, const struct pl_table *table, struct pl_item item)
+void pl_stored_hide_nulls(lua_State *L, const struct pl_table *table, struct pl_item item, bool hides_all)
 {
-    if (pl_stored_may_hide(table) && take_nulls(L, table->attributes, item.bytes))
+    if (table != NULL && take_nulls(L, table->attributes, item.bytes, hides_all))
         set_hidden_names(L, lua_gettop(L) - 1);
 }
 
-void pl_stored_adapt(lua_State *L, const struct pl_table *table, struct pl_item item)
+void pl_stored_adapt(lua_State *L, const struct pl_table *table, struct pl_item item,
+                     struct pl_sandbox *sandbox)
 {
     if (table == NULL)
         return;
@@ -124,7 +169,8 @@ void pl_stored_adapt(lua_State *L, const struct pl_table *table, struct pl_item 
         lua_newtable(L);
         set_hidden_names(L, lua_gettop(L) - 1);
     }
-    pl_stored_hide_nulls(L, table, item);
+    if (pl_stored_may_have_null(item))
+        pl_stored_hide_nulls(L, table, item, pl_stored_hides_all_nulls(sandbox));
 }
 
 bool pl_stored_is_adapted(lua_State *L, int index)

@@ -10,23 +10,31 @@
 /**
  * What a table's definition changes in the items that functions get:
  *
- * - A null in an optional attribute reads as absent. A copy of the item keeps the names of such nulls in its metatable, so they
- *   return when it is stored or sent. Assigning to a name, even nil, forgets its null.
+ * - A null in an attribute reads as absent. A copy of the item keeps the names of such nulls in its metatable, so they return when it
+ *   is stored or sent. Assigning to a name, even nil, forgets its null. `pairs` still gives those of undeclared attributes, so that a
+ *   copy made with it keeps them. Before PL_FEATURE_RELEASE_8, only the nulls of optional attributes read as absent.
  * - The `project` of an index with `from` cannot read a name that `from` lacks.
  *
  * These functions may raise.
  */
 
-static inline bool pl_stored_may_hide(const struct pl_table *table)
-{
-    return table != NULL && table->attributes.count > 0;
-}
+struct pl_sandbox;
+
+/** Whether the database of this state hides the nulls of undeclared attributes. */
+bool pl_stored_hides_all_nulls(struct pl_sandbox *sandbox);
 
 /** The plain table on top of the stack is a copy of `item`, which is of `table`. That may be NULL. */
-void pl_stored_hide_nulls(lua_State *L, const struct pl_table *table, struct pl_item item);
+void pl_stored_hide_nulls(lua_State *L, const struct pl_table *table, struct pl_item item, bool hides_all);
 
-/** The same for an item that a function gets as an argument, where the rule of `from` can apply too. */
-void pl_stored_adapt(lua_State *L, const struct pl_table *table, struct pl_item item);
+/** The same for an item that a function of the script in `sandbox` gets as an argument, where the rule of `from` can apply too. */
+void pl_stored_adapt(lua_State *L, const struct pl_table *table, struct pl_item item,
+                     struct pl_sandbox *sandbox);
+
+/** False if `item` certainly has no null. */
+static inline bool pl_stored_may_have_null(struct pl_item item)
+{
+    return item.bytes.len > 0 && memchr(item.bytes.data, PL_TYPE_NULL, item.bytes.len) != NULL;
+}
 
 /** True if one of those has given the value at `index` its metatable. */
 bool pl_stored_is_adapted(lua_State *L, int index);

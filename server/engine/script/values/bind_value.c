@@ -437,7 +437,7 @@ static int fail_for_holes(struct build *build, int index, const struct place *pl
     return fail(
         build, place, PL_EINVALID,
         has_first
-            ? "the list has holes: perilune.null stands for nothing"
+            ? "the list has holes: leave out the elements that are nil, or put perilune.null in their place"
             : "a map's keys must be strings, so use tostring(key). In a list, fill holes with perilune.null");
 }
 
