@@ -134,9 +134,9 @@ describe("a node with damaged files", function()
     local report
     cluster.wait_until("two replicas are compared", function()
       report = cluster.ask("n2", "CHECK")
-      return not report.ok and report.not_compared and report.not_compared[1] == "n3 is missing"
+      return not report.ok and report.not_compared and report.not_compared[1] == "g0: n3 is missing"
     end)
-    assert.matches("^the replicas on n., n. differ, and no majority shows which is right$", report.faults[1])
+    assert.matches("^g0: the replicas on n., n. differ, and no majority shows which is right$", report.faults[1])
     assert.is_false(cluster.ask("n1", "STATS").damaged or cluster.ask("n2", "STATS").damaged)
 
     cluster.start "n3"
@@ -144,7 +144,7 @@ describe("a node with damaged files", function()
     cluster.start("n1", { "--scrub-every-s", "1" })
     cluster.wait_until("n1 has scrubbed as the leader", function()
       nodes.n1:shell("-c", "NODE LEAD n1")
-      return markdown.read(folder .. "/n1.log"):find "replicas differ: the replica on n1 differs from two that agree"
+      return markdown.read(folder .. "/n1.log"):find "replicas differ: g0: the replica on n1 differs from two that"
     end)
     wait_for_rebuild("n1", "1")
     wait_for_item "n1"
@@ -217,7 +217,7 @@ describe("a node with damaged files", function()
       server.execute("kill " .. pid)
       pipe:close()
     end)
-    cluster.wait_for("n2", "restore the cluster")
+    cluster.wait_for("n2", "waits to be taken in; n2, n3 are missing")
     cluster.says(server.execute(("curl -si --noproxy '*' --max-time 60 http://%s/"):format(http)), "HTTP/1.1 503")
   end)
 
@@ -249,7 +249,7 @@ describe("a node with damaged files", function()
     cluster.must 'CREATE Bulk {"partition_key":"N:N"}'
     for n = 1, 24 do cluster.must(('PUT Bulk {"N":%d,"F":"%s"}'):format(n, ("x"):rep(100000))) end
     cluster.start("n2", { "--copy-bytes-per-second", "65536" })
-    cluster.says(nodes.n2:shell("-c", "TABLES"), "has not caught up")
+    cluster.says(nodes.n2:shell("-c", "COUNT Bulk"), '"count":24,') -- another node answers
     cluster.kill "n2"
     assert.is_true(has_damaged_files "n2")
     cluster.must "DROP Bulk"
