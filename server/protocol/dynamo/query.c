@@ -283,35 +283,51 @@ static int finish_walk(struct pl_dynamo_request *request)
     return 0;
 }
 
-/* `tail` is an encoded sort key. The range of begins_with() starts at a string without its end (model/key.h). */
-static bool is_end_of_range(const struct pl_operation *op, struct pl_bytes tail, struct pl_buf *scratch)
+/* A node that has sent the query to another one has not parsed it. */
+static int fit_key_condition(struct pl_operation *op, const struct pl_key_schema *keys,
+                             struct pl_key_condition *out)
 {
-    const struct pl_plan_walk *walk = &op->plan.walk;
+    const struct pl_asked_walk *walk = &op->asked.walk;
+    struct pl_key_parts *parts = op->plan.walk.key_parts;
+    int rc = 0;
 
-    if (!op->asked.walk.descending)
-        return pl_key_successor(tail, scratch) && pl_bytes_equal(pl_buf_view(scratch), walk->high);
-    pl_buf_append_bytes(scratch, walk->low);
-    pl_buf_append(scratch, "\0\1", 2);
-    return pl_bytes_equal(tail, walk->low) || pl_bytes_equal(tail, pl_buf_view(scratch));
+    if (walk->key_conditions != NULL)
+        return pl_legacy_key_condition_make(walk->key_conditions, walk->key_condition_count, keys, out, NULL);
+    op->asked.params.arena = &op->arena;
+    if (parts == NULL)
+        rc = pl_key_condition_parse(&op->asked.params, op->asked.key_condition_text, &parts, NULL);
+    return rc != 0 ? rc : pl_key_condition_fit(parts, keys, out, NULL);
+}
+
+/* The last sort key that the condition allows in this direction. NULL: its range is open there. */
+static const struct pl_value *end_of(const struct pl_key_condition *where, bool descending)
+{
+    if (where->equal_count > 0)
+        return &where->equals[0];
+    if (where->range == PL_RANGE_BETWEEN)
+        return descending ? &where->low : &where->high;
+    if (descending)
+        return where->range == PL_RANGE_GE || where->range == PL_RANGE_BEGINS_WITH ? &where->low : NULL;
+    return where->range == PL_RANGE_LE ? &where->low : NULL;
 }
 
 /* Does the key condition allow no key after this one? In an index, more rows can have the same key. */
-static bool is_last_allowed(const struct pl_dynamo_request *request, struct pl_item key)
+static bool is_last_allowed(struct pl_dynamo_request *request, struct pl_item key)
 {
-    const struct pl_operation *op = &request->op;
-    struct pl_buf tail = { 0 }, scratch = { 0 };
+    struct pl_operation *op = &request->op;
+    const struct pl_table *table = op->plan.table != NULL
+                                       ? op->plan.table
+                                       : pl_tables_find(request->context->tables, op->asked.table_name);
+    struct pl_key_condition where = { 0 };
+    const struct pl_value *end;
     struct pl_value value;
-    bool is_last;
 
-    if (op->plan.table == NULL || op->plan.index != NULL || !op->plan.walk.has_sort_condition ||
-        !pl_item_find(key, op->plan.table->keys.sort[0].name, &value))
+    if (table == NULL || op->asked.walk.index_name.len > 0 ||
+        fit_key_condition(op, &table->keys, &where) != 0)
         return false;
-    pl_key_append_component(&tail, value);
-    is_last = pl_buf_status(&tail) == 0 && is_end_of_range(op, pl_buf_view(&tail), &scratch) &&
-              pl_buf_status(&scratch) == 0;
-    pl_buf_deinit(&tail);
-    pl_buf_deinit(&scratch);
-    return is_last && !pl_dynamo_is_native_table(request);
+    end = end_of(&where, op->asked.walk.descending);
+    return end != NULL && pl_item_find(key, table->keys.sort[0].name, &value) &&
+           pl_value_equal(value, *end) && !pl_dynamo_is_native_table(request);
 }
 
 static int finish_query(struct pl_dynamo_request *request)
