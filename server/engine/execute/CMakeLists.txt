@@ -41,5 +41,6 @@ add_library(pl_engine_execute STATIC
   transact.c
   trial.c
   unique.c
+  write_cost.c
   write_warnings.c)
 target_link_libraries(pl_engine_execute PUBLIC pl_engine_script pl_engine_records)

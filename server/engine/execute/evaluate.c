@@ -6,11 +6,11 @@
 #include "engine/execute/claims.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
-#include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_plan.h"
 #include "engine/execute/shared_lock.h"
 #include "engine/execute/unique.h"
+#include "engine/execute/write_cost.h"
 #include "engine/execute/write_warnings.h"
 #include "engine/records/change.h"
 #include "engine/records/collection.h"
@@ -740,43 +740,17 @@ static int judge(struct write *w)
     return w->evaluator->intents == NULL ? write_effects(w) : write_intent(w);
 }
 
-static uint64_t charged_bytes(const struct write *w, struct pl_item item)
-{
-    return w->table->index_count == 0 ? item.size_bytes : pl_vector_charged_bytes(w->table, item);
-}
-
-/* An older node could not read the reply. */
-static bool reports_vectors(const struct write *w)
-{
-    return w->op->asked.report == PL_CAPACITY_INDEXES && !pl_prepare_names_causes(w->op) &&
-           w->op->name != PL_OP_CONDITION_CHECK && (w->evaluator->features & PL_FEATURE_RELEASE_8) != 0;
-}
-
-/*
- * The cost follows the larger image. A refusal costs by the stored item, and by the one that would have
- * replaced it, if that is known. Without a stored item it costs one unit. Returns `rc`, or PL_ENOMEM.
- */
+/* Returns `rc`, or PL_ENOMEM. */
 static int tell_cost(const struct write *w, int rc)
 {
-    struct pl_capacity *capacity = &w->op->reply.capacity;
-    uint64_t before = w->has_old ? charged_bytes(w, w->old) : 0,
-             after = w->has_new ? charged_bytes(w, w->new) : 0;
+    const struct pl_item *old = w->has_old ? &w->old : NULL, *new = w->has_new ? &w->new : NULL;
 
-    *capacity = (struct pl_capacity){ .writes = true };
+    w->op->reply.capacity = (struct pl_capacity){ .writes = true };
     if (is_free(w))
         return rc;
-    if (rc == 0) {
-        *capacity = w->used;
-        capacity->table_halves = pl_capacity_write(before, after);
-        if (reports_vectors(w))
-            pl_vector_report_write(w->table, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL,
-                                   capacity);
-        return pl_capacity_keep(capacity, &w->op->arena);
-    }
-    if (w->op->name == PL_OP_PUT && !w->has_new)
-        after = charged_bytes(w, w->op->asked.item);
-    capacity->table_halves =
-        pl_capacity_write(before, w->has_old && !w->op->asked.failure_costs_old ? after : 0);
+    if (rc == 0)
+        return pl_write_cost_of_success(w->op, w->table, old, new, &w->used, w->evaluator->features);
+    pl_write_cost_of_refusal(w->op, w->table, old, new);
     return rc;
 }
 
