@@ -116,7 +116,7 @@ static void check_snippet(const struct pl_text_query *query, const struct row *r
         has_match |= snippet.parts[i].is_match;
         pl_buf_append_bytes(&shown, snippet.parts[i].text);
     }
-    CHECK(has_match);
+    CHECK(has_match && shown.data != NULL);
     skipped = pl_bytes_has_prefix(pl_buf_view(&shown), pl_str("…")) ? 3 : 0;
     if (shown.len >= 3 && memcmp(shown.data + shown.len - 3, "…", 3) == 0)
         shown.len -= 3;
