@@ -16,6 +16,7 @@ add_library(pl_engine_shard STATIC
   calls/parked_calls.c
   calls/watches.c
   recovery/clock_jump.c
+  recovery/clock_steps.c
   recovery/history_gaps.c
   recovery/restores.c
   ring/catalog_sync.c

@@ -209,7 +209,7 @@ bool pl_shard_expire_until(struct pl_shard *shard, int64_t wall_ms)
 
 void pl_shard_accept_clock_step(struct pl_shard *shard, int64_t step_ms)
 {
-    shard->gap_watch.ticked_ms += step_ms;
+    shard->gap_watch.steps.ticked_ms += step_ms;
     shard->gap_watch.looked_ms += step_ms;
 }
 

@@ -406,7 +406,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     if (shard->options.shard_count != NULL)
         atomic_fetch_sub(shard->options.shard_count, 1);
     pl_tables_unref(shard->gap_watch.before_behind);
-    pl_clock_jump_forget(&shard->gap_watch.jump);
+    pl_clock_jump_forget(&shard->gap_watch.steps.jump);
     pl_buf_deinit(&shard->stamper.change);
     free(shard->heads);
     free(shard);

@@ -22,12 +22,10 @@
 enum {
     LOOK_MS = 500,
     RESERVE_MS = 10000, /* while new writes lengthen a gap, so that not every look changes the catalog */
-    REPEAT_MS = 5000,   /* after the end of a suspected gap, in case its RPC was lost */
     LOST_REPEAT_MS = 60000,
     WARN_AGAIN_MS = 60000,
     ASK_AGAIN_MS = 200,
-    MEMBER_LAG_MS = 1000, /* the agreed time of a cluster may wander by less, though its clocks are right */
-    ANSWER_MS = 4000,     /* longer than it takes to notice that a group has no leader */
+    ANSWER_MS = 4000, /* longer than it takes to notice that a group has no leader */
 };
 
 /* The table keeps its version, because no request in flight is affected. It may be freed. */
@@ -168,14 +166,14 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
                          int64_t step_ms, struct pl_history_gap *out)
 {
     const struct pl_history_clock *clock = &shard->evaluator.history;
-    struct pl_history_gap suspect = shard->gap_watch.suspect;
+    struct pl_history_gap suspect = shard->gap_watch.steps.suspect;
     bool is_ahead = step_ms < 0 ? clock->last_ms > now_ms : pl_history_clock_is_ahead(clock, now_ms);
     int64_t after_ms = suspect.after_ms;
 
     if (table->recovery_days == 0 || now_ms < table->history.since_ms)
         return false;
     if (is_ahead && find_gap(shard, table, now_ms, out)) {
-        const struct pl_clock_jump *jump = &shard->gap_watch.jump;
+        const struct pl_clock_jump *jump = &shard->gap_watch.steps.jump;
 
         if (!shard->is_spread)
             out->after_ms =
@@ -190,7 +188,8 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
     if (suspect.before_ms == 0 || !find_gap(shard, table, suspect.after_ms, out))
         return false;
     /* The earlier leader has stopped before it could store when its clock stepped back. */
-    if (shard->gap_watch.is_inherited && pl_recovery_find_gap(&table->history, suspect.after_ms + 1) == NULL)
+    if (shard->gap_watch.steps.is_inherited &&
+        pl_recovery_find_gap(&table->history, suspect.after_ms + 1) == NULL)
         after_ms -= PL_HISTORY_AHEAD_MS_MAX;
     out->after_ms = out->after_ms > after_ms ? out->after_ms : after_ms;
     out->after_ms = out->after_ms < suspect.after_ms ? out->after_ms : suspect.after_ms;
@@ -201,7 +200,7 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
 /* The gap ends at the true time of the table's last write with a time that is too early. */
 static bool look_for_lag(struct pl_shard *shard, const struct pl_table *table, struct pl_history_gap *out)
 {
-    const struct pl_lag_watch *lag = &shard->gap_watch.lag;
+    const struct pl_lag_watch *lag = &shard->gap_watch.steps.lag;
     struct pl_history_gap found;
     int64_t newest_ms;
 
@@ -224,212 +223,30 @@ static struct pl_clock_reading read_earlier(const struct pl_shard *shard, int64_
     return pl_clock_read(&clock);
 }
 
-static void unsettle(struct pl_gap_watch *watch, uint64_t since_ns)
-{
-    if (watch->settles_ns == 0)
-        watch->unsettled_ns = since_ns;
-    watch->settles_ns = since_ns + PL_CLOCK_SETTLE_MS * PL_MS_NS;
-}
-
-/*
- * For how long a clock that has just moved by `step_ms` was ahead, as far as the start and earlier steps show. Small steps are common,
- * so two of them belong together only if they are close.
- */
-static int64_t track_error_ms(struct pl_shard *shard, int64_t step_ms, int64_t slack_ms, uint64_t now_ns)
-{
-    struct pl_gap_watch *watch = &shard->gap_watch;
-    uint64_t loaded_ns = shard->evaluator.history.loaded_ns;
-    bool is_large = watch->rise_ms > PL_CLOCK_STEP_MS;
-
-    if (watch->ticked_ns == 0)
-        unsettle(watch, loaded_ns != 0 ? loaded_ns : now_ns);
-    if (now_ns > watch->settles_ns && !pl_trusted_clock_is_in_doubt(shard->options.trust))
-        watch->settles_ns = 0;
-    if (step_ms > slack_ms && !watch->is_set_back) {
-        watch->rose_ns = watch->ticked_ns;
-        watch->rise_ms = step_ms;
-        unsettle(watch, watch->ticked_ns);
-    }
-    if (step_ms >= -slack_ms)
-        return 0;
-    if (watch->rise_ms != 0 && (is_large || watch->settles_ns != 0) &&
-        llabs(watch->rise_ms + step_ms) <= (is_large ? PL_CLOCK_STEP_MS : 2 * slack_ms)) {
-        watch->rise_ms = 0;
-        return (int64_t)((now_ns - watch->rose_ns) / PL_MS_NS);
-    }
-    return watch->settles_ns != 0 ? (int64_t)((now_ns - watch->unsettled_ns) / PL_MS_NS) : 0;
-}
-
-/* Call this like notice_lag(). A step back that is in doubt needs no spell, because writes do not follow it. */
-static void notice_slow_spell(struct pl_shard *shard, int64_t step_ms, int64_t now_ms)
-{
-    const struct pl_gap_watch *watch = &shard->gap_watch;
-    const struct pl_history_clock *clock = &shard->evaluator.history;
-    int64_t slack_ms = shard->member ? MEMBER_LAG_MS : pl_trusted_clock_noise_ms(shard->options.trust);
-    int64_t newest_ms = clock->last_ms > now_ms ? clock->last_ms : now_ms, floor_ms = 0;
-    struct pl_slow_spell spell = { .until_ms = newest_ms + PL_CLOCK_SETTLE_MS };
-    bool is_new = watch->ticked_ns == 0 || clock->loaded_ns > watch->ticked_ns, has_history = false;
-    const struct pl_table *table;
-
-    if (!pl_shard_leads(shard) || (is_new ? clock->last_ms - now_ms : -step_ms) <= slack_ms)
-        return;
-    for (uint32_t i = 0; (table = pl_tables_stored_at(pl_shard_catalog(shard)->tables, i)) != NULL; i++) {
-        has_history = has_history || table->recovery_days != 0;
-        floor_ms = table->history.floor_ms > floor_ms ? table->history.floor_ms : floor_ms;
-    }
-    /* A restore to a future time puts the history ahead of a right clock too. */
-    if (!has_history ||
-        (is_new && clock->last_ms <= floor_ms && floor_ms <= now_ms + PL_HISTORY_AHEAD_MS_MAX))
-        return;
-    if (is_new) {
-        spell.after_ms = clock->last_ms - 1;
-        spell.lag_ms = PL_LAG_MS_UNKNOWN;
-    } else {
-        int64_t stepped_ms = watch->ticked_ms + step_ms;
-
-        spell.after_ms = (watch->lag.last_ms > stepped_ms ? watch->lag.last_ms : stepped_ms) - 1;
-        spell.lag_ms = -step_ms;
-    }
-    pl_pending_gaps_add_spell(shard->options.pending_gaps, spell);
-}
-
-static struct pl_slow_spell slow_spell(const struct pl_shard *shard)
-{
-    return pl_pending_gaps_spell(shard->options.pending_gaps, pl_clock_wall_ms(&shard->options.clock));
-}
-
-/* Call this with each tick, before the watch notes it. True if the step has corrected a clock that was behind. */
-static bool notice_lag(struct pl_shard *shard, int64_t step_ms, bool doubts_rise, struct pl_clock_reading now)
-{
-    struct pl_gap_watch *watch = &shard->gap_watch;
-    struct pl_lag_watch *lag = &watch->lag;
-    struct pl_history_clock *clock = &shard->evaluator.history;
-    int64_t slack_ms = pl_trusted_clock_noise_ms(shard->options.trust), before_ms = now.wall_ms - step_ms;
-    int64_t newest_ms = clock->last_ms >= now.wall_ms ? clock->last_ms : now.wall_ms - 1;
-    bool is_first = watch->ticked_ns == 0, is_behind = clock->last_ms > now.wall_ms + slack_ms;
-    bool was_unverified = watch->ticked_ns < lag->verified_ns;
-    bool has_risen = step_ms > slack_ms && !watch->is_set_back && was_unverified;
-    /* The steps of a follower, such as its first comparison, say nothing about the times that its leader has given. */
-    bool has_led = clock->first_ms != 0 || (pl_shard_leads(shard) && clock->loaded_ns <= watch->ticked_ns);
-    struct pl_slow_spell spell = slow_spell(shard);
-
-    if (is_first) {
-        int64_t since_ms = pl_trusted_clock_inherited_since_ms(shard->options.trust);
-
-        lag->since_ms = since_ms == 0 ? newest_ms : (is_behind ? clock->last_ms : since_ms) - 1;
-    }
-    if (spell.until_ms != 0 && spell.after_ms < lag->since_ms) /* it may have begun before the start */
-        lag->since_ms = spell.after_ms;
-    if (is_first || step_ms < -slack_ms || doubts_rise || is_behind)
-        lag->verified_ns = now.monotonic_ns + PL_CLOCK_SETTLE_MS * PL_MS_NS;
-    if (clock->first_ms != 0 && clock->first_ms <= lag->since_ms && now.monotonic_ns < lag->verified_ns)
-        lag->since_ms = clock->first_ms - 1;
-    if (has_risen && has_led) {
-        lag->after_ms = lag->since_ms;
-        lag->until_ms = before_ms > lag->last_ms ? before_ms : lag->last_ms;
-        lag->risen_ms += step_ms;
-        lag->ms = lag->risen_ms;
-        lag->corrected_ms = now.wall_ms;
-    } else if (now.wall_ms > lag->corrected_ms + REPEAT_MS && !watch->is_unstored) {
-        lag->ms = 0;
-    }
-    if (now.monotonic_ns >= lag->verified_ns || (has_risen && !has_led)) {
-        lag->since_ms = newest_ms;
-        lag->risen_ms = clock->first_ms = 0;
-    } else if (newest_ms < lag->since_ms) {
-        lag->since_ms = newest_ms;
-    }
-    lag->last_ms = clock->last_ms;
-    return has_risen && has_led;
-}
-
-/* A jump is not noted if there are signs that the clock was slow. Other groups may believe it sooner than this one. */
-static void note_jump(struct pl_shard *shard)
-{
-    struct pl_gap_watch *watch = &shard->gap_watch;
-
-    pl_clock_jump_forget(&watch->jump);
-    if (watch->has_fallen || watch->is_unstored || watch->undoubted_ms == 0 ||
-        watch->lag.last_ms > watch->ticked_ms + MEMBER_LAG_MS)
-        return;
-    watch->jump = (struct pl_clock_jump){
-        .before = { watch->ticked_ms, watch->ticked_ns },
-        .right_until_ms = shard->is_spread ? watch->undoubted_ms - PL_CLOCK_STEP_MS : watch->ticked_ms,
-        .tables = shard->is_meta ? pl_tables_ref(pl_shard_catalog(shard)->tables) : NULL,
-    };
-}
-
-/* Call this with each tick, before notice_lag(). Only a leader that has led throughout knows which times the writes got. */
-static void notice_jump(struct pl_shard *shard, int64_t step_ms, int64_t doubted_ms,
-                        struct pl_clock_reading now)
-{
-    struct pl_gap_watch *watch = &shard->gap_watch;
-    struct pl_clock_jump *jump = &watch->jump;
-
-    if (step_ms > PL_CLOCK_STEP_MS && !watch->is_set_back)
-        note_jump(shard);
-    if (llabs(step_ms) > PL_CLOCK_STEP_MS) {
-        watch->has_fallen = step_ms < 0;
-        jump->undone_ns = 0;
-    }
-    if (!pl_shard_leads(shard) || shard->evaluator.history.loaded_ns > jump->before.monotonic_ns)
-        pl_clock_jump_forget(jump);
-    if (jump->undone_ns == 0 &&
-        pl_clock_jump_is_undone(jump, now, pl_trusted_clock_noise_ms(shard->options.trust))) {
-        jump->undone_ns = now.monotonic_ns;
-        watch->has_fallen = false;
-    }
-    if (doubted_ms != 0)
-        return;
-    watch->undoubted_ms = now.wall_ms;
-    if (jump->undone_ns != 0 && watch->lag.corrected_ms > now.wall_ms)
-        watch->lag.ms = 0; /* the jump has corrected nothing */
-}
-
 /* True if more is suspect now. */
-static bool notice_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_clock_reading now)
+static bool tick_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_clock_reading now)
 {
-    int64_t now_ms = now.wall_ms;
-    uint64_t now_ns = now.monotonic_ns;
-    struct pl_gap_watch *watch = &shard->gap_watch;
-    struct pl_history_clock *clock = &shard->evaluator.history;
-    int64_t slack_ms = pl_trusted_clock_noise_ms(shard->options.trust);
-    /* A write in this very millisecond gets a later time too. */
-    int64_t after_ms =
-        (clock->late_since_ms != 0 && clock->late_since_ms < now_ms ? clock->late_since_ms : now_ms) - 1;
-    int64_t step_ms = watch->ticked_ns == 0
-                          ? 0
-                          : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
-    bool believes_steps = pl_trusted_clock_believes_steps(shard->options.trust);
-    int64_t error_ms = believes_steps ? 0 : track_error_ms(shard, step_ms, slack_ms, now_ns);
-    bool has_lagged = false;
-    /* A jump ends what was suspect, but the history may be ahead of the new time too. */
-    bool is_behind = (clock->was_raised || step_ms > PL_CLOCK_STEP_MS) && clock->last_ms > now_ms + slack_ms;
-    bool is_inherited = is_behind && shard->member && clock->loaded_ns > watch->ticked_ns;
+    struct pl_trusted_clock *trust = shard->options.trust;
+    struct pl_clock_tick tick = {
+        .now = now,
+        .write_ms = pl_clock_wall_ms(&shard->options.clock),
+        .doubted_ms = doubted_ms,
+        .noise_ms = pl_trusted_clock_noise_ms(trust),
+        .inherited_since_ms = trust != NULL ? pl_trusted_clock_inherited_since_ms(trust) : 0,
+        .is_in_doubt = pl_trusted_clock_is_in_doubt(trust),
+        .believes_steps = pl_trusted_clock_believes_steps(trust),
+        .was_set_back = shard->gap_watch.is_set_back,
+        .has_unstored_gap = shard->gap_watch.is_unstored,
+        .is_leader = pl_shard_leads(shard),
+        .is_member = shard->member,
+        .is_meta = shard->is_meta,
+        .is_spread = shard->is_spread,
+        .tables = pl_shard_catalog(shard)->tables,
+        .history = &shard->evaluator.history,
+        .pending = shard->options.pending_gaps,
+    };
 
-    if (!believes_steps)
-        notice_jump(shard, step_ms, doubted_ms, now);
-    if (!believes_steps && doubted_ms >= 0)
-        notice_slow_spell(shard, step_ms, now_ms);
-    if (!believes_steps)
-        has_lagged = notice_lag(shard, step_ms, doubted_ms > 0, now);
-    if ((now_ms > watch->suspect.before_ms + REPEAT_MS && !watch->is_unstored) || step_ms > PL_CLOCK_STEP_MS)
-        watch->suspect = (struct pl_history_gap){ 0 };
-    watch->ticked_ns = now_ns;
-    watch->ticked_ms = now_ms;
-    clock->was_raised = false;
-    clock->late_since_ms = 0;
-    if (step_ms >= -slack_ms && !is_behind)
-        return has_lagged;
-    if (now_ms - error_ms < after_ms)
-        after_ms = now_ms - error_ms;
-    if (watch->suspect.before_ms != 0 && watch->suspect.after_ms < after_ms)
-        after_ms = watch->suspect.after_ms;
-    if (clock->last_ms <= after_ms)
-        return has_lagged;
-    watch->is_inherited = is_inherited || (watch->is_inherited && watch->suspect.before_ms != 0);
-    watch->suspect = (struct pl_history_gap){ after_ms, clock->last_ms };
-    return true;
+    return pl_clock_steps_tick(&shard->gap_watch.steps, &tick);
 }
 
 /* True if there were any. */
@@ -476,14 +293,14 @@ static void remember_gaps(struct pl_shard *shard, int64_t now_ms)
 /* Members first wait for the gaps that are still pending. The gap of an old copy may begin before the jump, and must stay. */
 static void shorten_gaps(struct pl_shard *shard, uint64_t now_ns)
 {
-    struct pl_clock_jump *jump = &shard->gap_watch.jump;
+    struct pl_clock_jump *jump = &shard->gap_watch.steps.jump;
     struct pl_table_history history;
     const struct pl_table *table;
     struct pl_tables *tables;
     int rc = 0;
 
     if (jump->tables == NULL || jump->undone_ns == 0 || shard->gap_watch.lost.before_ms != 0 ||
-        (shard->member && now_ns < jump->undone_ns + REPEAT_MS * PL_MS_NS))
+        (shard->member && now_ns < jump->undone_ns + PL_GAP_REPEAT_MS * PL_MS_NS))
         return;
     tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
     for (uint32_t i = 0; rc == 0 && (table = pl_tables_stored_at(tables, i)) != NULL; i++)
@@ -530,7 +347,7 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     step_ms = pl_trusted_clock_step_ms(shard->options.trust);
     now = read_earlier(shard, step_ms);
     now_ms = now.wall_ms;
-    if (!notice_steps(shard, step_ms, now) && last.looked_ns != 0 && last.is_set_back == (step_ms < 0) &&
+    if (!tick_steps(shard, step_ms, now) && last.looked_ns != 0 && last.is_set_back == (step_ms < 0) &&
         !pl_timed_wait_passed(now_ns, last.looked_ns, LOOK_MS))
         return;
     has_jumped = shard->is_meta && last.looked_ns != 0 &&
@@ -593,7 +410,7 @@ static bool is_in_pending_gap(struct pl_shard *shard, const struct pl_table *tab
 static bool is_before_doubted_write(struct pl_shard *shard, const struct pl_table *table, int64_t at_ms,
                                     int64_t now_ms, int64_t step_ms, struct pl_history_gap *out)
 {
-    int64_t since_ms = shard->gap_watch.lag.since_ms;
+    int64_t since_ms = shard->gap_watch.steps.lag.since_ms;
     int64_t written_ms = at_ms - step_ms > since_ms ? at_ms - step_ms : since_ms;
 
     if (step_ms <= 0 || at_ms <= now_ms ||
@@ -627,7 +444,8 @@ int64_t pl_shard_unstored_gaps_begin_ms(struct pl_shard *shard)
     struct pl_gap_list pending = pl_pending_gaps_list(shard->options.pending_gaps);
     int64_t lead_ms = pl_trusted_clock_suspected_lead(shard->options.trust).since_ms;
     int64_t begin_ms = lead_ms != 0 ? lead_ms : INT64_MAX;
-    struct pl_slow_spell spell = slow_spell(shard);
+    struct pl_slow_spell spell =
+        pl_pending_gaps_spell(shard->options.pending_gaps, pl_clock_wall_ms(&shard->options.clock));
 
     if (spell.until_ms != 0 && spell.after_ms < begin_ms)
         begin_ms = spell.after_ms;
@@ -799,7 +617,7 @@ void pl_shard_take_gap_answer(struct pl_shard *shard, uint16_t from, struct pl_b
         question->silent[i] = question->silent[--question->silent_count];
 }
 
-/* 1: it goes on waiting. A leader of an older release never answers, and knows no gaps. */
+/* 1: it goes on waiting. */
 static int conclude(struct pl_shard *shard, struct pl_gap_question *question)
 {
     uint64_t now_ns = pl_shard_now_ns(shard);

@@ -2,7 +2,7 @@
 #ifndef PL_ENGINE_SHARD_HISTORY_GAPS_H
 #define PL_ENGINE_SHARD_HISTORY_GAPS_H
 
-#include "engine/shard/recovery/clock_jump.h"
+#include "engine/shard/recovery/clock_steps.h"
 #include "engine/shard/shard.h"
 
 /**
@@ -29,41 +29,15 @@
  *     PL_GROUP_RPC_TELL_GAP      question u64 ▸ after_ms u64 ▸ before_ms u64        zeroes: it is in none
  */
 
-/**
- * A clock is unverified until it has held for some minutes after a start, a step back, a step forward that is in doubt, or being
- * behind the history. A clock that has held is not suspected, because a step forward may then end a pause of the whole machine.
- */
-struct pl_lag_watch {
-    uint64_t verified_ns; /* when it will have held */
-    int64_t since_ms;     /* writes that were made while it was unverified have later times */
-    int64_t risen_ms;     /* by all steps forward since then */
-    int64_t last_ms;      /* of the history's clock, at the last tick */
-    /* The last correction: the times after `after_ms` and up to `until_ms` were too early by `ms`. */
-    int64_t after_ms, until_ms;
-    int64_t ms; /* 0: there was none, or its gaps are stored */
-    int64_t corrected_ms;
-};
-
 struct pl_gap_watch {
+    struct pl_clock_steps steps;
     uint64_t looked_ns; /* 0: never */
     int64_t looked_ms;  /* the wall time then */
-    uint64_t ticked_ns; /* 0: never */
-    int64_t ticked_ms;
-    uint64_t rose_ns;      /* just before the last step forward */
-    int64_t rise_ms;       /* its size; 0: there was none, or it is undone */
-    uint64_t unsettled_ns; /* the start or step forward since which the clock has not held */
-    uint64_t settles_ns;   /* when it will have; 0: it has */
-    bool is_set_back;      /* at the last look, a step back was in doubt */
+    bool is_set_back;   /* at the last look, a step back was in doubt */
+    bool is_unstored;   /* the last look found a gap that the catalog lacks */
     /* The tables when the clock was last known not to be behind. May be NULL. */
     struct pl_tables *before_behind;
-    struct pl_history_gap suspect; /* zeroes: none */
-    bool is_inherited;  /* that was found in an earlier leader's records, so it may have begun earlier */
-    bool is_unstored;   /* the last look found a gap that the catalog lacks */
-    uint64_t warned_ns; /* that a gap cannot be stored yet; 0: never */
-    struct pl_lag_watch lag;
-    struct pl_clock_jump jump;
-    int64_t undoubted_ms;              /* the wall time of the last tick without a step in doubt */
-    bool has_fallen;                   /* the last large step went back, and undid no jump */
+    uint64_t warned_ns;                /* that a gap cannot be stored yet; 0: never */
     struct pl_gap_question *questions; /* the restores that wait for answers */
     struct pl_history_gap lost;        /* see pl_shard_report_lost_history(); zeroes: none */
 };
