@@ -346,6 +346,7 @@ static uint32_t limit_gateway(struct pl_frontend *f, uint64_t left)
 
     f->gateway_listener.connections_max = f->gateway_connections_max =
         share < wanted ? (uint32_t)share : wanted;
+    pl_gateway_limit_connections(f->public_port.gateway, f->gateway_connections_max);
     if (f->gateway_connections_max < before)
         pl_log(f->logger, PL_LOG_WARN, "fewer connections than --gateway-connections", FEW_FILES_FORMAT,
                f->gateway_connections_max, wanted);

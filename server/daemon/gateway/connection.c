@@ -14,8 +14,7 @@ enum { SURPLUS_MAX = 16 };
 static bool count_for_address(struct pl_gateway_connection *c)
 {
     struct pl_gateway *gateway = pl_gateway_of(&c->http.client);
-    size_t share =
-        (gateway->options.connections_max + PL_GATEWAY_ADDRESS_SHARE - 1) / PL_GATEWAY_ADDRESS_SHARE;
+    size_t share = gateway->address_connections_max;
     size_t surplus = c->is_of_proxy ? 0 : share < SURPLUS_MAX ? share : SURPLUS_MAX;
     size_t count =
         pl_limits_hold(gateway->limits, c->address.network, PL_HOLDING_CONNECTIONS, 1, share + surplus);

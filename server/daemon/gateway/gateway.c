@@ -24,6 +24,7 @@ int pl_gateway_open(const struct pl_gateway_options *options, struct pl_gateway 
                                               .service = &pl_gateway_service,
                                               .clock = pl_clock_system(),
                                               .random = pl_random_system() };
+    pl_gateway_limit_connections(gateway, options->connections_max);
     pthread_mutex_init(&gateway->reloading, NULL);
     pthread_mutex_init(&gateway->lock, NULL);
     gateway->limits = pl_limits_new(options->rate, pl_random_next(&gateway->http.random));
@@ -45,6 +46,14 @@ void pl_gateway_close(struct pl_gateway *gateway)
     pthread_mutex_destroy(&gateway->lock);
     pthread_mutex_destroy(&gateway->reloading);
     free(gateway);
+}
+
+void pl_gateway_limit_connections(struct pl_gateway *gateway, uint32_t count)
+{
+    uint32_t share =
+        (gateway->options.connections_max + PL_GATEWAY_ADDRESS_SHARE - 1) / PL_GATEWAY_ADDRESS_SHARE;
+
+    gateway->address_connections_max = share < count - count / 4 ? share : count - count / 4;
 }
 
 /* No limit of the private ports applies. A line is longer than its request, because of base64 and of escaped markers. */

@@ -58,6 +58,7 @@ struct pl_gateway {
     struct pl_gateway_options options;
     struct pl_http_options http;
     struct pl_limits *limits;
+    atomic_uint address_connections_max;
     atomic_uint connections, sockets, running_calls;
     _Atomic uint64_t refusals[PL_REFUSED_TOTAL];
 
@@ -74,6 +75,9 @@ void pl_gateway_close(struct pl_gateway *gateway);
 
 /** Turn the options of a server's private loops into those of the gateway's. */
 void pl_gateway_adapt_loop(struct pl_gateway *gateway, struct pl_loop_options *options);
+
+/** The limit of open files allows only `count` connections. Then one address must still not get all of them. */
+void pl_gateway_limit_connections(struct pl_gateway *gateway, uint32_t count);
 
 /** For the listener. */
 extern const struct pl_client_kind pl_gateway_connection_kind;

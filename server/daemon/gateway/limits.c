@@ -150,9 +150,9 @@ static struct holder *find_or_add_holder(struct pl_limits *limits, uint64_t netw
     uint64_t hash = pl_limits_visitor(limits, network).address_key;
     struct holder *holder;
 
-    PL_HASH_TABLE_EACH_WITH(at, &limits->holders, hash)
-    if (pl_container_of(at, struct holder, entry)->network == network)
-        return pl_container_of(at, struct holder, entry);
+    PL_HASH_TABLE_EACH_WITH (at, &limits->holders, hash)
+        if (pl_container_of(at, struct holder, entry)->network == network)
+            return pl_container_of(at, struct holder, entry);
     holder = calloc(1, sizeof *holder);
     if (holder != NULL) {
         holder->network = network;

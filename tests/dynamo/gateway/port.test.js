@@ -9,7 +9,7 @@ import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { fails, folderWith, startLocal } from "../lib/local.js";
 import { security } from "../lib/packages.js";
-import { BINARY } from "../lib/server.js";
+import { BINARY, launch } from "../lib/server.js";
 import { askNode, eventually } from "../lib/wait.js";
 import { call, dial, exchange, GATEWAY_FLAGS, metric, scripts, startGateway, web, withGateway } from "./stage.js";
 
@@ -93,6 +93,14 @@ describe("the gateway's port", () => {
     held.shift().destroy();
     await untilOpen(18);
     assert.equal(await statusOf(call(server, "echo", ECHO)), 200);
+  });
+
+  it("leaves room for other addresses and the private ports when open files are short", async (t) => {
+    const server = withGateway(await launch("sh", ["-c", 'ulimit -n 300 && exec "$@"', "sh", BINARY, "serve", "--io-threads", "1"], GATEWAY_FLAGS)), held = [];
+    t.after(() => (held.forEach((socket) => socket.destroy()), server.stop()));
+    for (let i = 0; i < 300; i++) held.push(await dial(server));
+    await eventually(async () => await statusOf(call(server, "echo", ECHO, {}, { localAddress: "127.0.0.2" }).catch(() => ({}))) === 200);
+    assert.equal(await askNode(server, "CALL hidden {}"), "private");
   });
 
   it("needs TLS or a proxy beyond loopback, and no access key", async (t) => {
