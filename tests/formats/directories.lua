@@ -97,6 +97,8 @@ local function fill_cluster(stage)
   lead_in_turn()
 end
 
+local JOIN = ('CALL join {"password":"tea"} PUBLIC "192.0.2.1" 0 "" TOKEN "%s"'):format(("k"):rep(32))
+
 local function look_at_nulls(say)
   say "check"
   say.at(BEGIN_MS + MINUTE_MS)
@@ -1668,6 +1670,22 @@ return {
       say.at(BEGIN_MS + HOUR_MS)
       say "RELOAD"
       say "SCAN Codes"
+    end,
+  },
+  {
+    name = "sessions", format = 4, scripts = "sessions", -- a table of sessions, a password, and a sealed result
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      local session = stage:ask(JOIN)[1]:match '^OK "(.*)"$'
+      stage:stop()
+      return { session }
+    end,
+    ask = function(say, sessions)
+      say "check"
+      say.at(BEGIN_MS + MINUTE_MS)
+      say "DESCRIBE Logins"
+      say(JOIN)
+      say(('CALL confirm {"password":"tea"} PUBLIC "192.0.2.1" 0 "%s"'):format(sessions[1]))
     end,
   },
 }

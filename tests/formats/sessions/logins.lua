@@ -1,0 +1,1 @@
+return { table = "Logins", sessions = true }
