@@ -12,3 +12,4 @@ files["bench/http"] = { read_globals = { "wrk" }, globals = { "init", "request",
 files["examples"] = { read_globals = { "perilune", "log" }, unused_args = false } -- a function names all that it is given
 files["tests/fault/modules"] = { read_globals = { "perilune" }, unused_args = false }
 files["tests/fault/triggers"] = { read_globals = { "perilune" }, unused_args = false }
+files["tests/formats/sessions"] = { read_globals = { "perilune" } }

@@ -118,6 +118,8 @@ static void add_paths(cJSON *paths, const struct pl_script *script)
         all[i] = *pl_script_routine(script, PL_ROUTINE_PROCEDURE, i);
     qsort(all, count, sizeof *all, compare_names);
     for (uint32_t i = 0; i < count; i++) {
+        if (pl_routine_is_route(&all[i]))
+            continue;
         add_path(paths, &all[i], false);
         add_path(paths, &all[i], true);
     }

@@ -44,7 +44,7 @@ static void write_key(const uint8_t random[RANDOM_BYTES], char out[PL_SESSION_KE
     sodium_bin2hex(out, PL_SESSION_KEY_BYTES + 1, digest, sizeof digest);
 }
 
-void pl_session_make(struct pl_bytes id, struct pl_session *out)
+void pl_session_make(struct pl_bytes id, struct pl_new_session *out)
 {
     uint8_t random[RANDOM_BYTES];
     size_t len;

@@ -45,7 +45,7 @@ static inline bool pl_call_is_public(const struct pl_operation *op)
 
 /* ---- sessions ---- */
 
-struct pl_session {
+struct pl_new_session {
     char token[PL_SESSION_TOKEN_BYTES_MAX + 1]; /* both end with a zero byte */
     char key[PL_SESSION_KEY_BYTES + 1];
 };
@@ -54,7 +54,7 @@ struct pl_session {
 bool pl_caller_id_is_valid(struct pl_bytes id);
 
 /** Draw a new session for a valid id. */
-void pl_session_make(struct pl_bytes id, struct pl_session *out);
+void pl_session_make(struct pl_bytes id, struct pl_new_session *out);
 
 bool pl_session_is_well_formed(struct pl_bytes token);
 

@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pl_reason why = { .text = "" };
     struct pl_buf text = { 0 };
     struct pl_operation call;
-    struct pl_session made;
+    struct pl_new_session made;
     struct pl_line line;
 
     pl_buf_append_bytes(&text, pl_str("CALL any {}"));

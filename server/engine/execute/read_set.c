@@ -148,6 +148,17 @@ static bool has_item(const struct pl_read_set *set, struct entry entry)
     return false;
 }
 
+static bool is_repeated(struct pl_read_set *set, struct entry entry)
+{
+    struct pl_bytes entries = pl_buf_view(&set->entries);
+    struct entry first;
+
+    if (!has_item(set, entry))
+        return false;
+    set->repeats_first |= take_entry(&entries, &first) && is_same_item(entry, first);
+    return true;
+}
+
 void pl_read_set_add_item(struct pl_read_set *set, const struct pl_place *place, const struct pl_item *item)
 {
     struct entry entry = { .kind = ITEM, .first = place->key, .second = place->full };
@@ -156,7 +167,7 @@ void pl_read_set_add_item(struct pl_read_set *set, const struct pl_place *place,
         return;
     if (item != NULL)
         add_to_digest(&entry.digest, item->bytes, set->seed);
-    if (has_item(set, entry))
+    if (is_repeated(set, entry))
         return;
     append_entry(set, entry);
     set->item_count++;
@@ -172,7 +183,7 @@ bool pl_read_set_merge(struct pl_read_set *set, const struct pl_reply_reads *rea
 
     set->item_count += reads->item_count;
     while (take_entry(&rest, &entry))
-        if (entry.kind == ITEM && has_item(set, entry))
+        if (entry.kind == ITEM && is_repeated(set, entry))
             set->item_count--;
         else
             append_entry(set, entry);

@@ -20,6 +20,7 @@ struct pl_read_set {
     struct pl_buf entries;
     uint64_t seed;       /* of the digests; clients must not know it */
     uint32_t item_count; /* an empty range counts as one */
+    bool repeats_first;  /* the item of the first entry was read again */
     uint64_t size_bytes;
 
     /* Private: a hash table with 1 + the offset of each item's entry. A small set has none. */

@@ -86,7 +86,8 @@ bool pl_shared_runs_take(struct pl_shared_runs *shared, const struct pl_live_run
 
     if (earlier == NULL || !has_usual_seed(run) || !is_same_read(earlier, run) || !is_recent(earlier, run))
         return false;
-    PL_ASSERT(pl_read_set_merge(&run->runner->reads, &earlier->reads));
+    if (earlier->reads.entries.len > 0 && !pl_read_set_merge(&run->runner->reads, &earlier->reads))
+        return false;
     run->runner->options.wait->until_ms = earlier->until_ms;
     *result = earlier->result;
     return true;
@@ -114,6 +115,12 @@ static struct pl_reply_reads own_reads_of(const struct pl_live_run *run)
                                     all->size_bytes - before->size_bytes };
 }
 
+/* That read is only among those before the function, so the others would not wait for a change of it. */
+static bool has_read_own_session(const struct pl_live_run *run)
+{
+    return run->reads_before.entries.len > 0 && run->runner->reads.repeats_first;
+}
+
 void pl_shared_runs_remember(struct pl_shared_runs *shared, const struct pl_live_run *run,
                              struct pl_bytes result, const char hash[PL_LIVE_HASH_DIGITS],
                              bool has_read_clock)
@@ -123,7 +130,7 @@ void pl_shared_runs_remember(struct pl_shared_runs *shared, const struct pl_live
     struct pl_shared_run made;
     char *to;
 
-    if (!has_usual_seed(run) || run->runner->has_unvalidated ||
+    if (!has_usual_seed(run) || run->runner->has_unvalidated || has_read_own_session(run) ||
         pl_buf_status(&run->runner->reads.entries) != 0)
         return;
     made = (struct pl_shared_run){ .routine = run->routine,

@@ -1,5 +1,5 @@
---- Many callers mix calls, keys, subscriptions and sign-outs on a ring, while its modules are reloaded and its nodes are
--- killed. Nobody gets another's result, each key takes effect once, and an ended session gets nothing new.
+--- Many callers mix calls, keys, subscriptions and sign-outs on a ring, while its modules are reloaded and its nodes
+-- are killed. Nobody gets another's result, each key takes effect once, and an ended session gets nothing new.
 local accounts = require "accounts"
 local cluster = require "cluster"
 local line_client = require "line_client"
@@ -54,7 +54,8 @@ end
 
 function STEPS.repeat_a_key(user)
   local key = user.keys[math.random(#user.keys + 1)]
-  if key then assert.are.equal(('OK "%s:%s"'):format(user.name, key), public(user, "note", { text = key }, { key = key })) end
+  if not key then return end
+  assert.are.equal(('OK "%s:%s"'):format(user.name, key), public(user, "note", { text = key }, { key = key }))
 end
 
 function STEPS.follow_own_notes(user)
@@ -150,7 +151,8 @@ describe(("callers on a ring (PL_SEED=%d) #direct"):format(SEED), function()
     local viewers = {}
     for i = 1, USERS do
       local asked = { session = accounts.result(client:ask('CALL admit {"name":"viewer%d"}', i)), seen = "" }
-      asked.seen, asked.wait_ms = accounts.result(client:ask("%s", accounts.line("board", { board = "quiet" }, asked))).version, 600000
+      asked.seen = accounts.result(client:ask("%s", accounts.line("board", { board = "quiet" }, asked))).version
+      asked.wait_ms = 600000
       viewers[i] = line_client.connect(nodes.n2.address):send("%s", accounts.line("board", { board = "quiet" }, asked))
     end
     cluster.wait_until("all viewers wait, and none runs", function()
@@ -168,13 +170,15 @@ describe(("callers on a ring (PL_SEED=%d) #direct"):format(SEED), function()
   it("keep apart through reloads and kills", function()
     users = {}
     for i = 1, USERS do
-      users[i] = { name = "user" .. i, notes = {}, posts = 0, seen = "", board_seen = "", thread = coroutine.create(live) }
+      users[i] = { name = "user" .. i, notes = {}, posts = 0, seen = "", board_seen = "",
+        thread = coroutine.create(live) }
     end
     for _, user in ipairs(users) do resume(user) end
     for round = 1, ROUNDS do
       local victim = "n" .. math.random(NODES)
       run_users(1)
-      scratch.write_scripts(scripts, { ["round.lua"] = ("return { procedures = { round%d = function() end } }"):format(round) })
+      scratch.write_scripts(scripts,
+        { ["round.lua"] = ("return { procedures = { round%d = function() end } }"):format(round) })
       ring.must("n1", "RELOAD")
       run_users(1)
       cluster.kill(victim)
@@ -185,5 +189,33 @@ describe(("callers on a ring (PL_SEED=%d) #direct"):format(SEED), function()
     is_ending = true
     cluster.wait_until("all users have ended", function() return run_users(0.2) end)
     assert(posts > 0 and #users[1].notes + #users[2].notes + #users[3].notes + #users[4].notes > 0)
+  end)
+end)
+
+describe("callers on a ring with nodes of the previous release #long #upgrade", function()
+  it("are never taken for trusted clients", function()
+    local previous = os.getenv "PL_PREVIOUS"
+    if not previous then return pending "PL_PREVIOUS is not set" end
+    scripts = scratch.scripts { ["things.lua"] = [[return { table = "Things", partition_key = "Id:S",
+      procedures = { private = function(db, key) db:put("Things", key) end } }]] }
+    nodes = select(2, ring.open("--voters", "1", "--partitions", "8", "--scripts", scripts))
+    finally(function()
+      ring.close()
+      scratch.clean()
+    end)
+    ring.programs, ring.keeps_default.n2 = { n1 = previous }, true
+    ring.start("n1", "--ring", "--bootstrap-expect", "1")
+    ring.wait_for_balance("n1", 1)
+    ring.start "n2"
+    local client <close> = line_client.connect(nodes.n2.address)
+    for _, groups in ipairs { 1, 2 } do
+      ring.must("n1", "RING GROUPS " .. groups)
+      ring.wait_for_balance("n1", 2)
+      for id = 1, 20 do
+        assert.matches("^ERR", client:ask("%s", accounts.line("private", { Id = tostring(id) })))
+        assert.matches("^ERR", client:ask('CALL private {"Id":"%d"} AS "ann"', id))
+      end
+    end
+    assert.matches('"count":0', client:ask "COUNT Things CONSISTENT")
   end)
 end)

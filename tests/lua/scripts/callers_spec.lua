@@ -76,7 +76,8 @@ describe("a call", function()
 
   it("gets no other caller's result for its token", function()
     assert.are.equal("ann", db:call("me", {}, { caller = "ann", token = "t" }))
-    assert.are.equal("IdempotentParameterMismatchException", select(3, db:call("me", {}, { caller = "bo", token = "t" })))
+    assert.are.equal("IdempotentParameterMismatchException",
+      select(3, db:call("me", {}, { caller = "bo", token = "t" })))
     assert.are.equal("IdempotentParameterMismatchException", select(3, db:call("me", {}, { token = "t" })))
   end)
 
@@ -117,10 +118,12 @@ describe("a call", function()
   end)
 
   it("opens no session without a table, an id or a length", function()
-    for _, arguments in ipairs { { "", 60 }, { 5, 60 }, { ("x"):rep(1025), 60 }, { "ann" }, { "ann", 0 }, { "ann", 1 / 0 } } do
+    for _, arguments in ipairs { { "", 60 }, { 5, 60 }, { ("x"):rep(1025), 60 }, { "ann" },
+      { "ann", 0 }, { "ann", 1 / 0 } } do
       assert.error_matches(function() db:open_session(table.unpack(arguments)) end, "bad argument")
     end
-    assert.error_matches(function() scratch.open { memory = true }:open_session("ann", 60) end, "no table holds sessions")
+    assert.error_matches(function() scratch.open { memory = true }:open_session("ann", 60) end,
+      "no table holds sessions")
   end)
 
   it("checks a password, and refuses an unknown name in the same way", function()
@@ -141,7 +144,7 @@ describe("a call", function()
   end)
 
   it("has four errands, which no pcall can skip", function()
-    local source = "for i = 1, %d do if not pcall(perilune.hash_password, 'p' .. i) then return 'caught' end end return 1"
+    local source = "for i = 1, %d do if not pcall(perilune.hash_password, 'p' .. i) then return 0 end end return 1"
     assert.are.equal(1, db:eval(source:format(4)))
     assert.matches("at most 4 passwords and tokens", select(2, db:eval(source:format(5))))
   end)
@@ -156,7 +159,8 @@ describe("a call", function()
   end)
 
   it("compares secrets", function()
-    assert.are.same({ true, true, false, false }, { perilune.equal("", ""), perilune.equal("a\0", perilune.binary "a\0"),
+    assert.are.same({ true, true, false, false }, {
+      perilune.equal("", ""), perilune.equal("a\0", perilune.binary "a\0"),
       perilune.equal("ab", "ac"), perilune.equal("ab", "a") })
     assert.error_matches(function() perilune.equal(nil, nil) end, "string expected")
   end)

@@ -47,7 +47,8 @@ describe("a provider's token", function()
     for _, cases in ipairs { GOOD, BAD } do
       for name, case in pairs(cases) do
         names[#names + 1] = name
-        file:write(perilune.json.encode { key = case.key or "ed1", header = case.header, claims = case.claims or claims() }, "\n")
+        file:write(perilune.json.encode { key = case.key or "ed1", header = case.header,
+          claims = case.claims or claims() }, "\n")
       end
     end
     file:close()

@@ -43,13 +43,21 @@ describe("a route", function()
 
   after_each(scratch.clean)
 
-  local function respond(response) return db:request { method = "POST", path = "/given", body = perilune.json.encode(response) } end
+  local function respond(response)
+    return db:request { method = "POST", path = "/given", body = perilune.json.encode(response) }
+  end
+
+  it("is left out of the OpenAPI document, which describes calls", function()
+    local folder = scratch.scripts { ["hits.lua"] = MODULE }
+    scratch.same({}, perilune.json.decode((require("server").run("openapi", "--scripts", folder))).paths)
+  end)
 
   it("gets decoded parameters, and the raw body", function()
     local response = db:request { method = "POST", path = "/echo/a%2Fb+/%C3%A9%?x=1+2&flag&x=%263&&y=a=b",
       headers = { ["X-Name"] = "Ann" }, body = "\0\255", address = "192.0.2.9" }
     scratch.same({ method = "POST", path = "/echo/a%2Fb+/%C3%A9%", params = { one = "a/b+", two = "é%" },
-      query = { x = "&3", flag = "", y = "a=b" }, headers = { ["x-name"] = "Ann" }, body = "00ff", address = "192.0.2.9" },
+      query = { x = "&3", flag = "", y = "a=b" }, headers = { ["x-name"] = "Ann" }, body = "00ff",
+      address = "192.0.2.9" },
       perilune.json.decode(response.body))
     assert.are.same({ ["content-type"] = "application/json", ["cache-control"] = "no-store",
       ["x-content-type-options"] = "nosniff" }, response.headers)
@@ -78,7 +86,8 @@ describe("a route", function()
     local response = respond { status = 201, body = "<p>", headers = { ["Content-Type"] = "text/html", ["max-age"] = 5,
       ["set-cookie"] = { "a=1", "b=2", "c=3" }, vary = {} } }
     assert.are.same({ status = 201, body = "<p>", headers = { ["content-type"] = "text/html", ["max-age"] = "5",
-      ["set-cookie"] = { "a=1", "b=2", "c=3" }, ["cache-control"] = "no-store", ["x-content-type-options"] = "nosniff" } },
+      ["set-cookie"] = { "a=1", "b=2", "c=3" }, ["cache-control"] = "no-store",
+      ["x-content-type-options"] = "nosniff" } },
       response)
     assert.are.equal("", respond { status = 204, body = "lost" }.body)
   end)
@@ -86,7 +95,8 @@ describe("a route", function()
   it("fails for a response that HTTP cannot carry", function()
     for _, wrong in ipairs { "text", { status = 101 }, { status = 600 }, { status = 200.5 }, { status = "200" },
       { body = 1 }, { body = "a", json = 1 }, { Id = "an item" }, { headers = "a" }, { headers = { "a" } },
-      { headers = { location = "/\r\nset-cookie: a" } }, { headers = { a = { "b", "\0" } } }, { headers = { ["a b"] = "c" } },
+      { headers = { location = "/\r\nset-cookie: a" } }, { headers = { a = { "b", "\0" } } },
+      { headers = { ["a b"] = "c" } },
       { headers = { a = true } }, { headers = { a = { b = "c" } } }, { headers = { ["Content-Length"] = "0" } },
       { headers = { ["transfer-encoding"] = "chunked" } }, { headers = { a = ("x"):rep(40000) } },
       { body = ("x"):rep(410000) } } do
@@ -111,7 +121,8 @@ describe("a route", function()
   end)
 
   it("does not load if it is malformed, reserved or taken", function()
-    for _, route in ipairs { "/a", "get /a", "HEAD /a", "GET a", "GET /a b", "GET /a?b", "GET /a/*", "GET /:", "GET /:a-b",
+    for _, route in ipairs { "/a", "get /a", "HEAD /a", "GET a", "GET /a b", "GET /a?b", "GET /a/*", "GET /:",
+      "GET /:a-b",
       "GET /:a/x/:a", "GET /a//b", "GET /../a", "GET /perilune/call", "GET /a/:other/c", 5 } do
       local procedure = { callers = "anyone", route = route, run = function() end }
       assert.matches("procedures.new.route: ", select(2, db:define { procedures = { new = procedure } }), 1, true)

@@ -5,6 +5,7 @@ local line_client = require "line_client"
 local perilune = require "perilune"
 local scratch = require "scratch"
 local server = require "server"
+local workbench = require "workbench"
 
 local result = accounts.result
 local NO_SESSION = "^ERR MissingAuthenticationTokenException"
@@ -22,6 +23,10 @@ local SCREENS = [[
     common = screen("common", function() end),
     personal = screen("personal", function(db) return db.caller.id end),
     lucky = screen("lucky", function() perilune.random(1) end),
+    constant = { callers = "signed_in", args = {}, run = function() return 1 end },
+    online = { callers = "signed_in", args = { Caller = "S", Session = "S" }, run = function(db, key)
+      return { db:get("Sessions", key) ~= nil }
+    end },
   } }]]
 
 describe("a public call #direct", function()
@@ -31,7 +36,8 @@ describe("a public call #direct", function()
     local modules = accounts.modules()
     modules["screens.lua"] = SCREENS
     folder, others = scratch.directory(), {}
-    running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scratch.scripts(modules), ...))
+    running = assert(server.start(folder .. "/log", "--data", folder .. "/data",
+      "--scripts", scratch.scripts(modules), ...))
   end
 
   local function call(...) return client:ask("%s", accounts.line(...)) end
@@ -47,7 +53,8 @@ describe("a public call #direct", function()
     local waiting = procedures().waiting
     local seen = result(call(name, args, { session = session, seen = "" })).version
     local other = line_client.connect(running.address)
-    others[#others + 1] = other:send("%s", accounts.line(name, args, { session = session, seen = seen, wait_ms = 600000 }))
+    others[#others + 1] = other:send("%s",
+      accounts.line(name, args, { session = session, seen = seen, wait_ms = 600000 }))
     eventually("it waits", function() return procedures().waiting > waiting end)
     return other
   end
@@ -94,7 +101,9 @@ describe("a public call #direct", function()
     local login, key = { name = "ann-the-user", password = "ann-the-password" }, ("key4"):rep(8)
     local session = result(call("register", login, { key = key }))
     assert.are.equal(session, result(call("register", login, { key = key })))
-    local function is_stored(text) return select(2, server.execute(("grep -rqaF -e %s %s/data"):format(text, folder))) == 0 end
+    local function is_stored(text)
+      return select(2, server.execute(("grep -rqaF -e %s %s/data"):format(text, folder))) == 0
+    end
     assert.are.same({ true, false, false, false },
       { is_stored(login.name), is_stored(login.password), is_stored(key), is_stored(session:match "%.(.*)") })
   end)
@@ -114,10 +123,14 @@ describe("a public call #direct", function()
   it("shares a run only if neither the caller nor chance has a part in it", function()
     local VIEWERS, viewers = 12, {}
     for _, name in ipairs { "common", "personal", "lucky" } do
-      for i = 1, VIEWERS do viewers[#viewers + 1] = { subscribe(name, {}, admit("u" .. i)), name == "personal" and "u" .. i or nil } end
+      for i = 1, VIEWERS do
+        viewers[#viewers + 1] = { subscribe(name, {}, admit("u" .. i)), name == "personal" and "u" .. i or nil }
+      end
     end
     assert.matches("^OK", client:ask 'CALL post {"board":"hall","text":"hi"}')
-    for _, viewer in ipairs(viewers) do scratch.same({ count = 1, extra = viewer[2] }, result((viewer[1]:reply())).result) end
+    for _, viewer in ipairs(viewers) do
+      scratch.same({ count = 1, extra = viewer[2] }, result((viewer[1]:reply())).result)
+    end
     assert.are.equal(0, running:stop())
     local log = running:read_log()
     local function runs(name) return select(2, log:gsub(("run of %s at 1"):format(name), "")) end
@@ -130,8 +143,23 @@ describe("a public call #direct", function()
     for count = 1, 20 do
       local seen = result(call("board", { board = "b" }, { session = session, seen = "", wait_ms = 1000 })).version
       assert.matches("^OK", client:ask 'CALL post {"board":"b","text":"t"}')
-      assert.are.equal(count, #result(call("board", { board = "b" }, { session = session, seen = seen, wait_ms = 600000 })).result)
+      local update = result(call("board", { board = "b" }, { session = session, seen = seen, wait_ms = 600000 }))
+      assert.are.equal(count, #update.result)
     end
+  end)
+
+  it("shares a run that reads nothing, or the session of another viewer", function()
+    local ann, bob = admit "ann", admit "bob"
+    local function ask(name, args, session, seen)
+      return result(call(name, args, { session = session, seen = seen, wait_ms = seen ~= "" and 1 or 1000 }))
+    end
+    local seen = ask("constant", {}, ann, "").version
+    for _ = 1, 10 do assert.are.equal(seen, ask("constant", {}, bob, seen).version) end
+    local key = result(client:ask 'QUERY Sessions {"Caller":"ann"}').items[1]
+    key.Ends = nil
+    seen = ask("online", key, ann, "").version
+    assert.are.equal("OK", call("log_out", {}, { session = ann }))
+    scratch.same({ false }, ask("online", key, bob, seen).result)
   end)
 
   it("is limited in its guesses, without locking the owner out", function()
@@ -157,8 +185,33 @@ describe("a public call #direct", function()
     assert(db:put("Users", { Name = "ann" }))
     assert(db:delete("Sessions", key))
     for _, code in ipairs { select(3, db:put("Sessions", key)), select(3, db:update("Sessions", key, "REMOVE Ends")),
-      select(3, db:batch_write { Sessions = { put = { key } } }), (select(3, db:transact { { put = "Sessions", item = key } })) } do
+      select(3, db:batch_write { Sessions = { put = { key } } }),
+      (select(3, db:transact { { put = "Sessions", item = key } })) } do
       assert.are.equal("AccessDeniedException", code)
     end
+  end)
+end)
+
+describe("data of the previous release #long #upgrade #direct", function()
+  it("gets no public procedures and no sessions before perilune upgrade", function()
+    if not os.getenv "PL_PREVIOUS" then return pending "PL_PREVIOUS is not set" end
+    local at = workbench.open()
+    local scripts = scratch.scripts { ["a.lua"] = 'return { table = "Old", partition_key = "Id:N" }' }
+    finally(function()
+      at:close()
+      scratch.clean()
+    end)
+    at:run(("(echo Id; echo 1) | $PL_PREVIOUS import --data old --scripts %s --format csv Old"):format(scripts))
+    at:serve("old", "--scripts", scripts)
+    local client <close> = line_client.connect(at.server.address)
+    for _, module in ipairs { '{ table = "Sessions", sessions = true }',
+      '{ procedures = { me = { callers = "anyone", args = {}, run = function() return 1 end } } }' } do
+      scratch.write_scripts(scripts, { ["b.lua"] = "return " .. module })
+      assert.matches("^ERR .*perilune upgrade", client:ask "RELOAD")
+    end
+    assert.matches("^ERR ServiceUnavailable .*perilune upgrade", client:ask("%s", accounts.line "me"))
+    at:run "perilune upgrade $AT"
+    assert.matches("^OK", client:ask "RELOAD")
+    assert.are.equal("OK 1", client:ask("%s", accounts.line "me"))
   end)
 end)

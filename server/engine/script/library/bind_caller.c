@@ -68,7 +68,7 @@ static lua_CFunction find_put(void)
 
 int pl_caller_open_session(lua_State *L, const struct pl_tables *tables, int64_t now_ms)
 {
-    struct pl_session session;
+    struct pl_new_session session;
     struct pl_bytes id;
     lua_Integer ends;
 
