@@ -14,6 +14,7 @@
 #include "daemon/rpc/port.h"
 #include "daemon/rpc_operation.h"
 #include "node/backup/backup.h"
+#include "protocol/access/forwarded_key.h"
 
 #include <stdlib.h>
 
@@ -136,6 +137,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     request->wants_working_time =
         line->verb == &pl_verbs[PL_VERB_CALL] && pl_bytes_equal(body, pl_str(PL_WORKING_TIME_REQUEST));
     request->is_from_node = true;
+    request->lacks_admin = pl_bytes_equal(body, pl_str(PL_MARK_WITHOUT_ADMIN));
     request->is_broadcast = pl_rpc_server_term(c) == PL_RPC_ANY_TERM;
     request->link = pl_rpc_server_link(c);
     request->rows = pl_rpc_server_out(c);

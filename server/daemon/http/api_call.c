@@ -6,6 +6,7 @@
 #include "daemon/loop/audit.h"
 #include "daemon/region/region_driver.h"
 #include "node/advance.h"
+#include "protocol/access/forwarded_key.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/failure.h"
 #include "protocol/dynamo/simple_get.h"
@@ -275,7 +276,7 @@ void pl_api_call_audit(const struct pl_api_call *call)
 
     if (dynamo->verdict == PL_DYNAMO_DENIED)
         pl_audit_refusal(call->loop, call->client, &dynamo->access, pl_dynamo_call_name(dynamo));
-    else if (dynamo->access.permission == PL_PERMISSION_ADMIN)
+    else if (dynamo->access.permission == PL_PERMISSION_ADMIN && dynamo->access.key != &pl_forwarded_key)
         pl_audit_action(call->loop, call->client, &dynamo->access, pl_dynamo_call_name(dynamo),
                         dynamo->access.name);
 }
@@ -327,7 +328,12 @@ static void run_in_engine(struct pl_api_call *call)
     context.invocation_id = call->asked.invocation_id;
     context.is_signed_for = pl_api_call_is_signed_for;
     context.sender = call->http_head;
+    if (call->dynamo.access.key == NULL && pl_bytes_equal(call->asked.host, pl_str(PL_MARK_WITHOUT_ADMIN)))
+        call->dynamo.access.key = &pl_forwarded_key;
     step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
+    if (call->loop->role != NULL && call->dynamo.verdict == PL_DYNAMO_ALLOWED &&
+        pl_key_needs_mark(call->dynamo.access.key) && !pl_dynamo_only_reads(&call->dynamo))
+        call->asked.host = pl_str(PL_MARK_WITHOUT_ADMIN);
     if (call->dynamo.verdict != PL_DYNAMO_UNDECIDED)
         pl_api_call_audit(call);
     go_on(call, step);

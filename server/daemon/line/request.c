@@ -7,8 +7,10 @@
 #include "daemon/line/connection.h"
 #include "daemon/line/handlers.h"
 #include "daemon/line/waiting_call.h"
+#include "daemon/loop/audit.h"
 #include "model/attempt_deadline.h"
 #include "model/caller.h"
+#include "protocol/access/forwarded_key.h"
 #include "protocol/line/line_authorize.h"
 #include "protocol/line/line_reply.h"
 
@@ -401,6 +403,20 @@ static int admit_caller(struct pl_request *request)
     return pl_operation_refuse(&request->op, PL_ECLOSED, PL_FEATURE_NOT_ENABLED);
 }
 
+static int admit_marked_write(struct pl_request *request)
+{
+    const struct pl_table *sessions = pl_loop_tables(request->loop)->sessions;
+    struct pl_access access = { .key = &pl_forwarded_key };
+
+    if (sessions == NULL)
+        return 0;
+    access.sessions = sessions->name;
+    if (pl_line_authorize(&access, &request->line, &request->op) == 0)
+        return 0;
+    pl_audit_refusal(request->loop, NULL, &access, request->line.verb->word);
+    return pl_access_explain(&access, request->line.verb->word, pl_operation_why(&request->op));
+}
+
 static bool run(struct pl_request *request)
 {
     if (!ends_at_once(request) && keep_line(request) != 0)
@@ -414,6 +430,8 @@ static bool run(struct pl_request *request)
     if (request->authenticated != NULL &&
         !pl_auth_was_allowed(request->authenticated, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
+        return true;
+    if (request->lacks_admin && (request->op.reply.rc = admit_marked_write(request)) != 0)
         return true;
     if (pl_caller_of(&request->op) != NULL && (request->op.reply.rc = admit_caller(request)) != 0)
         return true;
@@ -543,13 +561,30 @@ static enum pl_forward_kind kind_of(const struct pl_request *request)
     return changes_cluster(request) ? PL_FORWARD_WRITE : PL_FORWARD_READ;
 }
 
+static bool needs_mark(const struct pl_request *request)
+{
+    return request->authenticated != NULL && request->line.verb->kind == PL_VERB_OPERATION &&
+           request->op.name != PL_OP_CALL && pl_operation_kind(request->op.name) == PL_OPERATION_WRITE &&
+           pl_key_needs_mark(request->authenticated->key);
+}
+
+static bool knows_tables(const struct pl_tables *tables, const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (!knows_tables(tables, &op->children[i]))
+            return false;
+    return op->child_count > 0 || pl_tables_find(tables, op->asked.table_name) != NULL;
+}
+
 void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue,
                         void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why))
 {
     struct pl_forward *forward = &request->forward;
 
     *forward = (struct pl_forward){ .client = request->link, .reply = &request->reply, .done = done };
+    /* Only a line has room for the mark. */
     if (request->is_rpc &&
+        (!needs_mark(request) || knows_tables(pl_loop_tables(request->loop), &request->op)) &&
         pl_forward_operation(request->loop, queue, forward, &request->op, NULL, &request->answer) == 0)
         return;
     /* Unlike the operation, the line needs no more memory. */
@@ -567,6 +602,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
         forward->request.body = pl_str(PL_WORKING_TIME_REQUEST);
     } else if (is_verb(request, PL_VERB_RELOAD)) {
         forward->request.body = pl_buf_view(&request->answer);
+    } else if (needs_mark(request)) {
+        forward->request.body = pl_str(PL_MARK_WITHOUT_ADMIN);
     }
     pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);
 }

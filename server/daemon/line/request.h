@@ -29,6 +29,7 @@ struct pl_request {
     const struct pl_loop_guest *guest; /* whose tables it uses; NULL: those of the loop's node */
     const unsigned *eval;    /* replaces the loop's setting, which is for the line port; may be NULL */
     bool is_from_node;       /* which has checked what its client may do */
+    bool lacks_admin;        /* that node has marked it (protocol/access/forwarded_key.h) */
     bool is_public;          /* it must be a public call (model/caller.h) */
     bool is_attempt;         /* of a waiting call (waiting_call.h) */
     bool may_redirect;       /* see `asked.call.allows_redirect` */

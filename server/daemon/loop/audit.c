@@ -7,7 +7,7 @@
 
 static const char *address_of(const struct pl_link *link)
 {
-    return pl_container_of(link, const struct pl_client, link)->remote.host;
+    return link == NULL ? "-" : pl_container_of(link, const struct pl_client, link)->remote.host;
 }
 
 /* People swap the id and the secret, or give ID:SECRET as the id. */

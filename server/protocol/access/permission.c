@@ -2,6 +2,7 @@
 #include "protocol/access/permission.h"
 
 #include "model/operation.h"
+#include "protocol/access/forwarded_key.h"
 
 #include <cjson/cJSON.h>
 
@@ -104,11 +105,16 @@ int pl_access_require(struct pl_access *access, enum pl_permission permission, s
     return is_allowed ? 0 : PL_EDENIED;
 }
 
+const struct pl_access_key pl_forwarded_key = { .id = { "(forwarded)", sizeof "(forwarded)" - 1 } };
+
 int pl_access_require_put(struct pl_access *access, struct pl_bytes table)
 {
-    return access->sessions.len > 0 && pl_bytes_equal(table, access->sessions)
-               ? pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING)
-               : 0;
+    int rc;
+
+    if (access->sessions.len == 0 || !pl_bytes_equal(table, access->sessions))
+        return 0;
+    rc = pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
+    return access->key == &pl_forwarded_key ? PL_EDENIED : rc;
 }
 
 int pl_access_explain(const struct pl_access *access, const char *request, struct pl_reason *why)

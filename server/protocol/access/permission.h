@@ -11,7 +11,7 @@ struct pl_operation;
  * pl_access_require() decides.
  *
  * A decision depends only on the request and the key, never on the tables. So the node that has the client makes it, and
- * it holds wherever the request then runs.
+ * it holds wherever the request then runs. The one exception is the table of sessions (forwarded_key.h).
  */
 enum pl_permission {
     PL_PERMISSION_UNKNOWN = 0, /* what a request without a rule needs. No grant allows it */

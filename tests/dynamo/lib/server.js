@@ -107,6 +107,12 @@ export async function startGroups(flags) {
 export const startFollower = (flags) => startCluster(flags, ["a", "b"]);
 
 /**
+ * The spare of a cluster that is no ring.
+ * @param {string[]} flags
+ */
+export const startFourthNode = (flags) => startCluster(flags, ["a", "a", "a", "a"]);
+
+/**
  * The other node of zone b answers its eventual reads.
  * @param {string[]} flags
  */

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { makeFolder, signIn, until } from "../lib/keys.js";
-import { startNode, startSpare } from "../lib/server.js";
+import { startFourthNode, startNode, startSpare } from "../lib/server.js";
 
 const TableName = "Sessions";
 const Key = { Caller: { S: "ann" }, Session: { S: "s" } };
@@ -33,7 +33,11 @@ const DELETES = [
 ];
 
 /** @type {Record<string, (flags: string[]) => Promise<any>>} */
-const PLACES = { "one node": (flags) => startNode(...flags), "a ring's node without data": startSpare };
+const PLACES = {
+  "one node": (flags) => startNode(...flags),
+  "a ring's node without data": startSpare,
+  "a cluster's spare, which has no tables": startFourthNode,
+};
 
 for (const [place, start] of Object.entries(PLACES)) {
   it(`lets a writer only delete sessions, at ${place}`, async (t) => {
@@ -52,7 +56,10 @@ for (const [place, start] of Object.entries(PLACES)) {
       await assert.rejects(writer.call(name, input), { name: "AccessDeniedException" }, name);
       await admin.call(name, input);
     }
-    assert.match(await writer.ask('PUT Sessions {"Caller":"ann","Session":"s"}'), /^ERR AccessDeniedException/);
+    const put = 'PUT Sessions {"Caller":"ann","Session":"s"}';
+    assert.match(await writer.ask(put), /^ERR AccessDeniedException/);
+    assert.equal(await admin.ask(put), "OK");
+    assert.equal(await writer.ask(put.replace("PUT", "DEL")), "OK");
     for (const [name, input] of DELETES) await writer.call(name, input);
   });
 }

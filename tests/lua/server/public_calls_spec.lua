@@ -155,7 +155,7 @@ describe("a public call #direct", function()
     end
     local seen = ask("constant", {}, ann, "").version
     for _ = 1, 10 do assert.are.equal(seen, ask("constant", {}, bob, seen).version) end
-    local key = result(client:ask 'QUERY Sessions {"Caller":"ann"}').items[1]
+    local key = result(client:ask [[EVAL "return db:query('Sessions', { Caller = 'ann' })()"]])
     key.Ends = nil
     seen = ask("online", key, ann, "").version
     assert.are.equal("OK", call("log_out", {}, { session = ann }))
