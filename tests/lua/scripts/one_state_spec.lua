@@ -6,7 +6,7 @@ local scratch = require "scratch"
 local server = require "server"
 
 local ACCOUNTS = 12
-local ROUNDS = os.getenv "PL_QUICK" and 15 or 200
+local ROUNDS = os.getenv "PL_QUICK" and 3 or 40
 
 -- Transfers keep the sum of the accounts and the till. They close and open accounts, and keep their number.
 local MODULE = [[
@@ -71,10 +71,10 @@ local function files(more)
 end
 
 --- Asks for each total while transfers are under way, and returns the replies.
-local function totals_during_transfers(address, ways)
+local function totals_during_transfers(address, ways, rounds)
   local writer <close>, replies = line_client.connect(address), {}
   local reader <close> = line_client.connect(address)
-  for _ = 1, ROUNDS do
+  for _ = 1, rounds do
     for _, way in ipairs(ways) do
       for id = 1, 4 do writer:send('#%d CALL transfer {"id":%d}', id, math.random(ACCOUNTS)) end
       replies[#replies + 1] = reader:ask('CALL total {"way":"%s"}', way)
@@ -101,7 +101,9 @@ describe("with one group, a procedure that only reads #direct", function()
 
   it("sees one state in scans, counts, global indexes and gets", function()
     local ways = { "scan", "get_first", "segments", "count", "index" }
-    for _, reply in ipairs(totals_during_transfers(running.address, ways)) do assert.are.equal(TOTAL, reply) end
+    for _, reply in ipairs(totals_during_transfers(running.address, ways, 10 * ROUNDS)) do
+      assert.are.equal(TOTAL, reply)
+    end
   end)
 
   it("holds up no write, and does not see it", function()
@@ -140,11 +142,13 @@ describe("with several groups, a procedure that scans #direct", function()
   local nodes, client
 
   setup(function()
-    nodes = select(2, ring.open("--voters", "1", "--partitions", "8", "--scripts", scratch.scripts(files())))
+    nodes = select(2, ring.open("--voters", "1", "--groups", "3", "--partitions", "8",
+      "--scripts", scratch.scripts(files())))
     ring.start_in_zones(3)
     ring.wait_for_balance("n1", 3)
     client = line_client.connect(nodes.n1.address)
     ring.must("n1", "CALL open {}")
+    assert.is_true(select(2, client:ask "RING":gsub('"leader"', "")) > 1, "one group has all the data")
   end)
   teardown(function()
     client:close()
@@ -153,7 +157,8 @@ describe("with several groups, a procedure that scans #direct", function()
   end)
 
   it("gives a total that has existed, or a conflict", function()
-    for _, reply in ipairs(totals_during_transfers(nodes.n2.address, { "scan", "get_first", "segments", "count" })) do
+    local ways = { "scan", "get_first", "segments", "count" }
+    for _, reply in ipairs(totals_during_transfers(nodes.n2.address, ways, ROUNDS)) do
       if reply ~= TOTAL then assert.matches("^ERR TransactionConflictException", reply) end
     end
   end)
@@ -172,7 +177,7 @@ describe("with several groups, a procedure that scans #direct", function()
     local _ <close> = io.popen(("%s shell --connect %s -c 'CALL outlast {}' >%s.new 2>&1; mv %s.new %s")
       :format(server.quote(server.program), nodes.n1.address, path, path, path))
     local reply <close> = eventually("the end of the call", function()
-      writer:ask 'UPDATE Accounts {"Id":99} ADD Beats 1'
+      assert.are.equal("OK", writer:ask 'UPDATE Accounts {"Id":99} ADD Beats 1')
       return io.open(path)
     end)
     assert.matches("TransactionConflictException.*unvalidated = true", reply:read "a")

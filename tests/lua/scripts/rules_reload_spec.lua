@@ -47,7 +47,7 @@ describe("the sample of a reload #direct", function()
     index = 'indexes = { ByN = { partition_key = "N:N", project = function(item) %s end } }',
     migration = 'migrations = { { name = "m", run = function(item) %s end } }',
     rule = [[migrations = { { name = "m", run = function(item) return { Id = item.Id } end } },
-      before_write = function(item) %s end]],
+      before_write = function(item, _) %s end]],
   }
 
   for name, field in pairs(FIELDS) do
