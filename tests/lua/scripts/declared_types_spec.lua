@@ -16,7 +16,7 @@ describe("declared attributes", function()
 
   it("accept only their own type, and if they are optional also nothing or null", function()
     local bytes, set = perilune.binary "b", perilune.set
-    local values = { S = "", N = 1, B = bytes, BOOL = false, L = { 1 }, M = { A = 1 }, SS = set { "s" }, NS = set { 1 },
+    local values = { S = "", N = 1, B = bytes, BOOL = false, L = { 1 }, M = {}, SS = set { "s" }, NS = set { 1 },
       BS = set { bytes } }
     local db = scratch.with_table(posts())
     local function accepts(value)
@@ -39,7 +39,7 @@ describe("declared attributes", function()
     assert.are.same({ Title = "S", Tags = "L?" }, db:describe("Posts").attributes)
     invalid(title_is "missing", db:put("Posts", KEY))
     invalid(title_is "a number (N)", db:update("Posts", KEY, "ADD Title 1"))
-    assert.matches("must be a list", (select(2, db:put("Posts", { Id = "a", Title = "", Tags = { A = 1 } }))))
+    assert.matches("an empty list is perilune.list", (select(2, db:put("Posts", { Id = "a", Title = "", Tags = {} }))))
     assert.are.equal(title_is "missing", select(4, db:transact { { put = "Posts", item = KEY } })[1].message)
     assert.is_nil(db:batch_write { Posts = { put = { KEY } } })
     assert.is_nil(db:load("Posts", { KEY }, { raw = true }))

@@ -83,6 +83,12 @@ mistaken.NEW_ROWS = {
     "2: a decimal never equals" },
   { "procedures = { NAME = function(_, a) local rest = a.due[1] - perilune.decimal(a.n) if rest == 0 then end end }",
     "2: a decimal never equals" },
+  { "", "1: a decimal never equals",
+    top = "local function f(a) local n = perilune.decimal(a) return { Due = n, Paid = n == 0 } end" },
+  { "", "1: a decimal never equals",
+    top = "local function f(a, b) local n = perilune.decimal(a) local rest = n - b return 0 == rest end" },
+  { "", "1: a decimal never equals",
+    top = "local function f(a, b) local n = perilune.decimal(a) return n - b ~= 0 end" },
 }
 table.move(mistaken.NEW_ROWS, 1, #mistaken.NEW_ROWS, #mistaken.ROWS + 1, mistaken.ROWS)
 
