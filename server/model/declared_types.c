@@ -150,9 +150,10 @@ const char *pl_type_phrase(enum pl_type type)
 static int refuse(const char *noun, struct pl_bytes owner, const struct pl_declared_type *declared,
                   struct pl_value value, struct pl_reason *why)
 {
-    return pl_reason_set(why, PL_EINVALID, "the %s %.*s of %.*s must be %s, but it is %s", noun,
-                         NAME(declared->name), NAME(owner), pl_type_phrase(declared->type),
-                         pl_type_phrase(value.type));
+    return pl_reason_set(
+        why, PL_EINVALID, "the %s %.*s of %.*s must be %s, but it is %s%s", noun, NAME(declared->name),
+        NAME(owner), pl_type_phrase(declared->type), pl_type_phrase(value.type),
+        is_meant_as_list(declared, value) ? ". In Lua, an empty list is perilune.list()" : "");
 }
 
 int pl_declared_types_check_item(struct pl_declared_types types, struct pl_bytes table, struct pl_item item,

@@ -320,18 +320,21 @@ static bool make_empty_lists(struct write *w)
     return has_changed;
 }
 
-static int check_types(struct write *w)
+/* `asked` is the item that before_write has got. A client's own map stays one. */
+static int check_types(struct write *w, struct pl_item asked)
 {
+    bool is_of_client = (w->op->asked.actor == PL_ACTOR_CLIENT || w->op->asked.actor == PL_ACTOR_RAW) &&
+                        asked.bytes.data == w->new.bytes.data;
     int rc;
 
     if (w->table->attributes.count == 0 || !w->has_new)
         return 0;
     rc = pl_declared_types_check_item(w->table->attributes, w->table->name, w->new,
                                       w->has_old ? &w->old : NULL, &w->evaluator->why);
-    if (rc == 0 || !make_empty_lists(w))
+    if (rc == 0 || is_of_client || !make_empty_lists(w))
         return rc;
     w->evaluator->why.text[0] = '\0';
-    return check_types(w);
+    return check_types(w, asked);
 }
 
 /* Only DynamoDB's API and raw writes may store a time that never comes. `asked` is the item that before_write has got. */
@@ -730,7 +733,7 @@ static int judge(struct write *w)
     if (rc == 0 && w->has_new && w->table->ttl_attribute.len > 0)
         rc = check_ttl(w, asked);
     if (rc == 0)
-        rc = check_types(w);
+        rc = check_types(w, asked);
     if (rc == 0)
         rc = check_size(w);
     if (rc == 0)
