@@ -46,6 +46,18 @@ static void acknowledged(struct pl_operation *op)
     clients_note(client->number, client->step);
 }
 
+/* The update then has only trees, like one in DynamoDB's older form. */
+static int parse_literals(struct pl_operation *op)
+{
+    int rc;
+
+    op->asked.params.literals = true;
+    rc = pl_operation_parse(op);
+    op->asked.params.literals = false;
+    op->asked.condition_text = op->asked.update_text = (struct pl_bytes){ 0 };
+    return rc;
+}
+
 static int write_change(struct client *client, struct pl_operation *op, const struct story_change *change)
 {
     struct story_row row = { 0 };
@@ -69,7 +81,8 @@ static int write_change(struct client *client, struct pl_operation *op, const st
     op->asked.condition_text = pl_arena_copy(&op->arena, pl_buf_view(&client->condition));
     story_write_update(client->number, change->slot, step, &client->text);
     op->asked.update_text = pl_arena_copy(&op->arena, pl_buf_view(&client->text));
-    return op->asked.condition_text.data == NULL || op->asked.update_text.data == NULL ? PL_ENOMEM : 0;
+    return op->asked.condition_text.data == NULL || op->asked.update_text.data == NULL ? PL_ENOMEM
+                                                                                       : parse_literals(op);
 }
 
 /* One of its own for each transaction. */

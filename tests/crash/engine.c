@@ -118,7 +118,8 @@ void engine_begin(struct pl_operation *op, enum pl_operation_name name, const ch
 {
     pl_operation_reset(op, name);
     op->asked.table_name = pl_str(table);
-    op->asked.params.literals = true;
+    /* Writes follow DynamoDB's rules, because the story's times to live are from long ago. */
+    op->asked.params.literals = pl_operation_kind(name) != PL_OPERATION_WRITE;
 }
 
 static void ignore(struct pl_operation *op)

@@ -35,8 +35,10 @@ static const struct example examples[] = {
     { { NULL },
       "QUERY Messages WHERE ChatID = \"c1\" AFTER {\"ChatID\":\"c1\",\"MsgID\":\"004\"} DESC",
       false },
-    { { NULL }, "QUERY Messages/ByUser WHERE UserID = \"u1\" AND ChatID > \"c0\" FILTER Likes = 7", false },
-    { { NULL }, "QUERY Messages/ByLikes WHERE ChatID = \"c0\" AND Likes = 7 SELECT Text", false },
+    { { NULL },
+      "QUERY Messages/ByUser WHERE UserID = \"u1\" AND ChatID > \"c0\" FILTER Likes = 200000007",
+      false },
+    { { NULL }, "QUERY Messages/ByLikes WHERE ChatID = \"c0\" AND Likes = 200000007 SELECT Text", false },
     { { NULL }, "QUERY Messages/ByLikes WHERE ChatID = \"c0\" DESC", false },
     { { NULL }, "QUERY Long WHERE P = \"p\" AND S > \"%s1\"", false },
     { { NULL }, "QUERY Long WHERE P = \"p\" AND S < \"%s4\" DESC LIMIT 2", false },
@@ -47,11 +49,12 @@ static const struct example examples[] = {
       false },
     { { NULL }, "DESCRIBE Messages", true },
     { { "DEL Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\"}" },
-      "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":1,\"Tag\":\"t\"} "
+      "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":200000001,\"Tag\":\"t\"} "
       "IF attribute_not_exists(MsgID)",
       false },
-    { { "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":1,\"Tag\":\"t\"}" },
-      "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u8\",\"Likes\":2} RETURN ALL_OLD",
+    { { "PUT Messages "
+        "{\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":200000001,\"Tag\":\"t\"}" },
+      "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u8\",\"Likes\":200000002} RETURN ALL_OLD",
       false },
     { { NULL },
       "PUT Messages {\"ChatID\":\"c1\",\"MsgID\":\"001\"} IF attribute_not_exists(MsgID) ELSE ALL_OLD",
@@ -63,7 +66,7 @@ static const struct example examples[] = {
       "UPDATE Long {\"P\":\"p\",\"S\":\"%s1\"} SET Name = \"n0\" RETURN UPDATED_OLD",
       false },
     { { "PUT Long {\"P\":\"p\",\"S\":\"%s1\",\"Name\":\"n1\",\"T\":0}" },
-      "UPDATE Long {\"P\":\"p\",\"S\":\"%s1\"} SET T = 1",
+      "UPDATE Long {\"P\":\"p\",\"S\":\"%s1\"} SET T = 200000001",
       false },
     { { "PUT Long {\"P\":\"p\",\"S\":\"%s1\",\"Name\":\"n1\",\"T\":0}" },
       "DEL Long {\"P\":\"p\",\"S\":\"%s1\"}",
@@ -80,11 +83,13 @@ static const struct example examples[] = {
       "UPDATE Scratch {\"Id\":\"x\"} ADD N 5 RETURN ALL_OLD",
       false },
     { { "DEL Scratch {\"Id\":\"y\"}" }, "UPDATE Scratch {\"Id\":\"y\"} SET A = 1", false },
-    { { "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"2\",\"UserID\":\"u1\",\"Likes\":1,\"Tag\":\"t\"}" },
+    { { "PUT Messages "
+        "{\"ChatID\":\"c9\",\"MsgID\":\"2\",\"UserID\":\"u1\",\"Likes\":200000001,\"Tag\":\"t\"}" },
       "UPDATE Messages {\"ChatID\":\"c9\",\"MsgID\":\"2\"} SET UserID = \"u2\", Likes = Likes + 1 REMOVE Tag",
       false },
-    { { "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"2\",\"UserID\":\"u1\",\"Likes\":1,\"Tag\":\"t\"}" },
-      "DEL Messages {\"ChatID\":\"c9\",\"MsgID\":\"2\"} IF Likes = 1 RETURN ALL_OLD",
+    { { "PUT Messages "
+        "{\"ChatID\":\"c9\",\"MsgID\":\"2\",\"UserID\":\"u1\",\"Likes\":200000001,\"Tag\":\"t\"}" },
+      "DEL Messages {\"ChatID\":\"c9\",\"MsgID\":\"2\"} IF Likes = 200000001 RETURN ALL_OLD",
       false },
     { { "PUT Scratch {\"Id\":\"b2\"}", "DEL Scratch {\"Id\":\"b1\"}" },
       "BATCH WRITE {\"Scratch\":{\"put\":[{\"Id\":\"b1\"}],\"delete\":[{\"Id\":\"b2\"}]}}",
@@ -135,7 +140,8 @@ static const struct example examples[] = {
       false },
     { { "PUT Long {\"P\":\"p\",\"S\":\"%s0\",\"Name\":\"n0\"}", "DEL Long {\"P\":\"p\",\"S\":\"%s8\"}",
         "PUT Scratch {\"Id\":\"w\",\"N\":1}",
-        "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"3\",\"UserID\":\"u1\",\"Likes\":1,\"Tag\":\"t\"}" },
+        "PUT Messages "
+        "{\"ChatID\":\"c9\",\"MsgID\":\"3\",\"UserID\":\"u1\",\"Likes\":200000001,\"Tag\":\"t\"}" },
       "TRANSACT [{\"put\":\"Long\",\"item\":{\"P\":\"p\",\"S\":\"%1$s8\",\"Name\":\"n0\"}},"
       "{\"delete\":\"Long\",\"key\":{\"P\":\"p\",\"S\":\"%1$s0\"}},"
       "{\"update\":\"Scratch\",\"key\":{\"Id\":\"w\"},\"set\":\"SET N = N + 1\",\"if\":\"N = 1\"},"
@@ -327,7 +333,8 @@ static void a_checkpoint_fails_cleanly_without_memory(void)
 {
     static const struct example put = {
         { "DEL Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\"}" },
-        "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":1,\"Tag\":\"t\"}",
+        "PUT Messages "
+        "{\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":200000001,\"Tag\":\"t\"}",
         false
     };
     struct rig rig;
@@ -421,8 +428,8 @@ static void leave(struct rig *rig, struct rig *killed, struct pl_buf *dump)
 {
     start(rig);
     rig_must(rig, "CHECK"); /* takes a checkpoint */
-    rig_must(rig,
-             "PUT Messages {\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":1,\"Tag\":\"t\"}");
+    rig_must(rig, "PUT Messages "
+                  "{\"ChatID\":\"c9\",\"MsgID\":\"1\",\"UserID\":\"u9\",\"Likes\":200000001,\"Tag\":\"t\"}");
     rig_must(rig, "DEL Messages {\"ChatID\":\"c1\",\"MsgID\":\"001\"}");
     rig_must(rig, "PUT Guarded {\"Id\":\"i\",\"Text\":\"other words\",\"Owner\":\"ann\"}");
     CHECK(rig_dump(rig, dump) == 0);

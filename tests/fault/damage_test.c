@@ -43,7 +43,7 @@ static void fill(struct rig *rig)
     for (int i = 0; i < ITEMS; i++) {
         snprintf(line, sizeof line,
                  "PUT Messages "
-                 "{\"ChatID\":\"d%d\",\"MsgID\":\"%04d\",\"UserID\":\"u%d\",\"Likes\":%d,\"Tag\":\"t%d\","
+                 "{\"ChatID\":\"d%d\",\"MsgID\":\"%04d\",\"UserID\":\"u%d\",\"Likes\":2%08d,\"Tag\":\"t%d\","
                  "\"Text\":\"%0*d\"}",
                  i % 17, i, i % 5, i, i % 3, i % 7 == 0 ? 3000 : 150, i);
         rig_must(rig, line);
@@ -156,8 +156,8 @@ static void make_killed(struct base *base)
         char line[256];
 
         snprintf(line, sizeof line,
-                 "PUT Messages {\"ChatID\":\"e%d\",\"MsgID\":\"%d\",\"UserID\":\"u1\",\"Likes\":1}", i % 3,
-                 i);
+                 "PUT Messages {\"ChatID\":\"e%d\",\"MsgID\":\"%d\",\"UserID\":\"u1\",\"Likes\":200000001}",
+                 i % 3, i);
         rig_must(&base->rig, line);
     }
     order(&base->rig, ORDERS, ORDERS + LATE_ORDERS);

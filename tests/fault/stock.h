@@ -52,14 +52,15 @@ static inline void stock_fill(struct rig *rig)
         snprintf(line, sizeof line,
                  "PUT Messages {\"ChatID\":\"c%d\",\"MsgID\":\"%03d\",\"UserID\":\"u%d\",\"Text\":\"text "
                  "%d\"%s%s}",
-                 i % 3, i, i % 4, i, i % 2 == 0 ? ",\"Likes\":7" : "", i % 3 == 0 ? ",\"Tag\":\"t\"" : "");
+                 i % 3, i, i % 4, i, i % 2 == 0 ? ",\"Likes\":200000007" : "",
+                 i % 3 == 0 ? ",\"Tag\":\"t\"" : "");
         rig_must(rig, line);
     }
     for (int i = 0; i < 5; i++) {
         char format[128];
 
-        snprintf(format, sizeof format, "PUT Long {\"P\":\"p\",\"S\":\"%%s%d\",\"Name\":\"n%d\",\"T\":%d}", i,
-                 i % 2, i / 3);
+        snprintf(format, sizeof format,
+                 "PUT Long {\"P\":\"p\",\"S\":\"%%s%d\",\"Name\":\"n%d\",\"T\":20000000%d}", i, i % 2, i / 3);
         rig_must(rig, stock_stretch(format, line, sizeof line));
     }
     for (int i = 0; i < STOCK_TOKENS; i++)

@@ -132,9 +132,9 @@ static void what_expired_five_years_ago_stays(void)
 
     start_at(&r, things);
     put_thing(&r, "old", T0 - 157680000 - 1);
-    put_thing(&r, "ages", 1);
+    put_thing(&r, "ages", 157680001);
     put_thing(&r, "younger", T0 - 157680000 + 60);
-    put(&r, "{\"P\":\"text\",\"T\":\"1\"}");
+    put(&r, "{\"P\":\"list\",\"T\":[1]}");
     put(&r, "{\"P\":\"never\"}");
     let_pass_ms(&r, 5000);
     CHECK(expired(&r) == 1);
