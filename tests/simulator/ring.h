@@ -775,7 +775,7 @@ enum ring_variant {
     RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
     RING_LARGE,        /* some commits have thousands of writes */
     RING_UNIQUE,       /* the tables have unique global indexes. Half of the seeds are also uneven */
-    RING_SCANS,        /* like RING_UNEVEN, with functions that scan */
+    RING_WITH_SCANS,   /* like RING_UNEVEN, with functions that scan */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

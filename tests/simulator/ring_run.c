@@ -908,11 +908,11 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
         abort();
     run->ring.machines.needs_admission = variant == RING_WITH_OLD_COPIES;
     run->ring.has_shared_adds = variant == RING_SHARED_ADDS;
-    run->ring.has_scans = variant == RING_SCANS;
+    run->ring.has_scans = variant == RING_WITH_SCANS;
     run->ring.has_bulk = variant == RING_LARGE;
     run->ring.has_claims = variant == RING_UNIQUE;
     run->ring.is_uneven =
-        (variant == RING_UNEVEN || variant == RING_SCANS) || (variant == RING_UNIQUE && seed % 2 == 1);
+        (variant == RING_UNEVEN || variant == RING_WITH_SCANS) || (variant == RING_UNIQUE && seed % 2 == 1);
     begin(run, seed, variant, folder);
     if (variant == RING_UNIQUE)
         create_unique_tables(run);
