@@ -398,7 +398,7 @@ static int admit_caller(struct pl_request *request)
     struct pl_node *node = request->loop->options.node;
 
     if (node == NULL || request->guest != NULL || (pl_node_features(node) & PL_FEATURE_RELEASE_8) != 0 ||
-        (request->loop->role != NULL && pl_node_standing(node).replica == 0))
+        (request->loop->role != NULL && !pl_role_is_whole(request->loop->role)))
         return 0;
     return pl_operation_refuse(&request->op, PL_ECLOSED, PL_FEATURE_NOT_ENABLED);
 }
