@@ -9,7 +9,10 @@ import { attribute, visibleText } from "./values.js";
 
 /** @typedef {Record<string, any>} Description the reply of DESCRIBE */
 /** @typedef {{ name: string, type: string }} Key */
-/** @typedef {{ name: string, module?: string, args?: Record<string, string>, args_schema?: object, result_schema?: object }} Procedure */
+/**
+ * @typedef {{ name: string, module?: string, args?: Record<string, string>, args_schema?: object, result_schema?: object,
+ *   callers?: "anyone" | "signed_in", route?: string }} Procedure
+ */
 
 const LISTED_MAX = 200;
 export const NAME_ORDER = new Intl.Collator("en", { numeric: true });

@@ -2,7 +2,7 @@
 // The procedures of all modules, and a form that calls one, at `#/procedures/NAME`.
 import { denial, session } from "../lib/api.js";
 import { listProcedures } from "../lib/catalog.js";
-import { card, dataTable, fill, h, heading, reveal } from "../lib/dom.js";
+import { badge, card, dataTable, fill, h, heading, reveal } from "../lib/dom.js";
 import { actOnce, doubts } from "../lib/doubts.js";
 import { FieldError, button, field, form, input } from "../lib/forms.js";
 import { address } from "../lib/route.js";
@@ -16,6 +16,8 @@ import { runLine, showReply } from "./workbench_results.js";
 
 /** @type {Record<string, unknown>} */
 const BLANKS = { S: "", N: 0, B: { $binary: "" }, BOOL: false, NULL: null, L: [], M: {}, SS: { $set: [""] }, NS: { $set: [0] }, BS: { $set: [{ $binary: "" }] } };
+
+const CALLERS = { anyone: "anyone", signed_in: "signed-in users" };
 
 /** A page on plain HTTP has no `crypto.randomUUID`. */
 const randomToken = () => crypto.getRandomValues(new Uint32Array(3)).join("-");
@@ -35,11 +37,18 @@ function showArguments({ args }) {
   return declared.length > 0 ? h("span", { class: "arguments" }, declared) : h("span", { class: "muted" }, args ? "none" : "not declared");
 }
 
+/** @param {Procedure} procedure */
+const showCallers = ({ callers, route }) => [
+  callers ? badge(CALLERS[callers], "accent") : h("span", { class: "muted" }, "trusted clients"),
+  route && h("div", {}, h("code", {}, route)),
+];
+
 /** @param {Procedure[]} procedures @param {string} chosen */
 function showList(procedures, chosen) {
   if (procedures.length > 0) {
-    return dataTable("Procedures", ["Name", "Arguments", "Module"], procedures.map((procedure) => [
-      h("a", { href: address(["procedures", procedure.name]), "aria-current": procedure.name === chosen && "page" }, procedure.name), showArguments(procedure), procedure.module,
+    return dataTable("Procedures", ["Name", "Arguments", "Who may call", "Module"], procedures.map((procedure) => [
+      h("a", { href: address(["procedures", procedure.name]), "aria-current": procedure.name === chosen && "page" }, procedure.name),
+      showArguments(procedure), showCallers(procedure), procedure.module,
     ]));
   }
   return h("div", { class: "card" }, denial("admin")
@@ -52,7 +61,7 @@ function showList(procedures, chosen) {
 function callForm(procedure, replies, signal) {
   /** What the fields had for the last call with an unknown outcome, so that it can be repeated after the view was left. */
   const left = doubts().findLast(({ note }) => note.fields?.name === procedure.name)?.note.fields;
-  const name = input(procedure.name), token = input(left?.token, { placeholder: "automatic" });
+  const name = input(procedure.name), caller = input(left?.caller, { placeholder: "nobody" }), token = input(left?.token, { placeholder: "automatic" });
   const args = h("textarea", { rows: 6, spellcheck: "false", autofocus: procedure.name !== "" }, left?.args ?? blankArguments(procedure));
   if (left) fill(replies, inDoubt());
   function readArguments() {
@@ -64,7 +73,7 @@ function callForm(procedure, replies, signal) {
   }
   function readCall() {
     if (!/^\s*\w+\s*$/.test(name.value)) throw new FieldError(name, "Enter the name of a procedure.");
-    return `CALL ${name.value.trim()} ${readArguments()}`;
+    return `CALL ${name.value.trim()} ${readArguments()}${caller.value && ` AS ${toJson(caller.value)}`}`;
   }
   let stopFollowing = () => {};
   function startFollowing() {
@@ -75,7 +84,7 @@ function callForm(procedure, replies, signal) {
   }
   async function call() {
     const text = readCall(), request = `${text} ${token.value}`, reply = h("section", { class: "card reply" });
-    const note = { token: token.value || randomToken(), fields: { name: name.value.trim(), args: args.value, token: token.value } };
+    const note = { token: token.value || randomToken(), fields: { name: name.value.trim(), args: args.value, caller: caller.value, token: token.value } };
     stopFollowing();
     fill(replies, reply);
     await showReply(reply, { text, title: text, keys: [] }, () =>
@@ -87,6 +96,7 @@ function callForm(procedure, replies, signal) {
   const element = form([
     field("Procedure", name), field("Arguments as JSON", args, procedure.args && "An argument whose type has a question mark is optional."),
     rules.length > 0 && dataTable("Declared types", ["Value", "Must be"], rules),
+    field("Caller", caller, "The procedure sees this ID as db.caller.id, as if that user had signed in."),
     field("Token", token, "A call that is repeated with the same token runs only once."),
   ], [button("Call", "submit", { kind: "primary" }), button("Follow", () => { element.attempt(startFollowing); })], call);
   args.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && element.requestSubmit());

@@ -8,7 +8,7 @@ import { sign } from "../dynamo/lib/console.js";
 import { makeFolder, secretOf } from "../dynamo/lib/keys.js";
 import { startLocal } from "../dynamo/lib/local.js";
 import { BINARY, run as runProgram, startNode, startSpare } from "../dynamo/lib/server.js";
-import { cellsOf, errorOf, eventually, inspect, open, press, run, runInWorkbench, serve, signIn, suite, visit } from "./browser.js";
+import { LOST_REPLY, cellsOf, errorOf, eventually, inspect, loseReply, open, press, resultOf, run, runInWorkbench, serve, signIn, suite, visit } from "./browser.js";
 
 /** The reason for which a button is disabled. */
 async function denialOf(page, name) {
@@ -22,8 +22,31 @@ const namesOf = async (page) => (await cellsOf(page, "Tables")).map(([name]) => 
 
 suite("access", () => {
   let folder;
-  before(() => (folder = makeFolder({ reader: "read=Mine*" })));
+  before(() => (folder = makeFolder({ reader: "read=Mine*", clerk: "read=Mine* call=MineProc" })));
   after(() => folder.remove());
+
+  it("lets a key with few permissions search, see duplicates and repeat a call, and offers it no more", async (t) => {
+    const server = await serve(startNode(...folder.flags));
+    await run(server, 'CREATE MineNotes {"partition_key":"p:N","indexes":{"Words":{"text":["Body"]}}}', "root");
+    for (const p of [1, 2]) await run(server, `PUT MineNotes {"p":${p},"Body":"jam"}`, "root");
+    await run(server, 'ALTER MineNotes {"indexes":{"ByBody":{"partition_key":"Body:S","unique":true}}}', "root");
+    const page = await open(t, server, "#/items/MineNotes?index=Words&text=jam", { key: "clerk", expected: LOST_REPLY });
+    await page.getByText("2 hits").waitFor();
+    assert.equal(await page.getByRole("button", { name: /^Delete/ }).count(), 0);
+    await visit(page, "#/tables/MineNotes?duplicates=ByBody");
+    await page.getByRole("link", { name: '{"p":2}' }).click();
+    assert.match(await denialOf(page, "Save"), /write=MineNotes/);
+
+    await visit(page, "#/procedures/MineProc");
+    await loseReply(page, /^CALL /);
+    await press(page, "Call");
+    await page.getByText("it will not run twice").waitFor();
+    await page.reload();
+    await signIn(page, "clerk");
+    await press(page, "Call");
+    await page.locator(".reply").getByText(/^OK/).waitFor();
+    assert.equal((await resultOf(server, 'GET MineLua {"p":"calls"}', "root")).n, 1);
+  });
 
   for (const [where, start] of Object.entries({ "one server": (flags) => startNode(...flags), "a node of a ring that holds no data": startSpare })) {
     it(`works with a full key, and disables what a read-only key may not do, at ${where}`, async (t) => {

@@ -119,7 +119,7 @@ suite("forms", () => {
     await press(page, "Cancel");
   });
 
-  for (const [kind, index] of Object.entries({ global: { partition_key: "Mail:S" } }))
+  for (const [kind, index] of Object.entries({ global: { partition_key: "Mail:S" }, local: { sort_key: "Mail:S" } }))
     it(`corrects the duplicates of a ${kind} index from their list`, async () => {
       const { page, server } = at, table = `Users-${kind}`, listed = async () => (await cellsOf(page, "Duplicates")).length;
       await run(server, `CREATE ${table} {"partition_key":"Org:N","sort_key":"No:N"}`);

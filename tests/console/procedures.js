@@ -23,7 +23,7 @@ suite("procedures", () => {
   it("lists them with their arguments, and calls them", async () => {
     const { page, server } = at, args = page.getByLabel("Arguments as JSON");
     await visit(page, "#/procedures/add");
-    await eventually(() => cellsOf(page, "Procedures"), [["add", "by N?id S", "counts.lua"], ["refuse", "not declared", "counts.lua"]]);
+    await eventually(() => cellsOf(page, "Procedures"), [["add", "by N?id S", "trusted clients", "counts.lua"], ["refuse", "not declared", "trusted clients", "counts.lua"]]);
     assert.equal(await args.inputValue(), '{"id": ""}');
     await args.fill("[]");
     await press(page, "Call");
@@ -70,6 +70,28 @@ suite("a procedure with nested types", () => {
     ]);
     await press(page, "Call");
     await page.getByText("held firm").waitFor();
+  });
+});
+
+const PUBLIC = `return { table = "Sessions", sessions = true, procedures = {
+  greet = { callers = "signed_in", args = {}, run = function(db) return "hello, " .. db.caller.id end },
+  page = { callers = "anyone", route = "GET /u/:name", run = function() return { body = "" } end },
+} }`;
+
+suite("procedures with callers", () => {
+  const at = sharedPage(() => startNode("--scripts", folderWith({ "sessions.lua": PUBLIC })));
+
+  it("shows who may call each, and calls and follows one as a given caller", async () => {
+    const { page } = at;
+    await visit(page, "#/procedures/greet");
+    await eventually(async () => (await cellsOf(page, "Procedures")).map((cells) => cells[2]), ["signed-in users", "anyoneGET /u/:name"]);
+    await press(page, "Call");
+    await page.getByText("MissingAuthenticationTokenException").waitFor();
+    for (const [action, caller] of [["Call", "ann"], ["Follow", "bob TOKEN x"]]) {
+      await page.getByLabel("Caller", { exact: true }).fill(caller);
+      await press(page, action);
+      await page.getByText(`hello, ${caller}`).waitFor();
+    }
   });
 });
 
