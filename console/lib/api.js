@@ -11,11 +11,14 @@ const TRIES_PER_NODE = 8;
 /** A signature covers the path as the server sees it, without the prefix of a proxy. */
 const SIGNED_PATHS = { lines: "/console/lines", api: "/" };
 
+/** A procedure that needs a signed-in caller refuses with the same code, but in other words. */
+const UNSIGNED = /^MissingAuthenticationToken.* Request is missing/;
+
 /** The server refuses a key in AWS's words, which SDKs expect. These name the cause. @type {[RegExp, string][]} */
 const KEY_REFUSALS = [
   [/^UnrecognizedClient/, "The server has no access key with this ID."],
   [/^InvalidSignature.*signature we calculated/, "This is not the secret of the access key."],
-  [/^MissingAuthenticationToken/, "The server now needs an access key."],
+  [UNSIGNED, "The server now needs an access key."],
 ];
 
 const LOST = "ConnectionLost";
@@ -184,7 +187,7 @@ async function postSigned(path, headers, body, signal) {
 /** @param {string} code @param {string} said by the server @param {any[]} [rows] */
 function refusal(code, said, rows) {
   const message = KEY_REFUSALS.find(([pattern]) => pattern.test(`${code} ${said}`))?.[1] ?? said;
-  if (session.permissions && /^(UnrecognizedClient|InvalidSignature|MissingAuthenticationToken)/.test(code)) {
+  if (session.permissions && (/^(UnrecognizedClient|InvalidSignature)/.test(code) || UNSIGNED.test(`${code} ${said}`))) {
     signOut();
     events.dispatchEvent(new CustomEvent("signedout", { detail: message }));
   }

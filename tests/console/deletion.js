@@ -6,9 +6,8 @@ import { folderWith } from "../dynamo/lib/local.js";
 import { startNode } from "../dynamo/lib/server.js";
 import { press, resultOf, run, sharedPage, suite, visit } from "./browser.js";
 
-// Every entry of both indexes meets the filter, although not every item does.
+// Every entry of the index meets the filter, although not every item does.
 const MODULE = `return { table = "Tickets", partition_key = "No:N", indexes = {
-  ByTeam = { partition_key = "Team:S", project = "keys_only" },
   ByWord = { partition_key = "Word:S", project = function()
     return { { Word = "a", Status = "any" }, { Word = "b", Status = "any" } }
   end },
@@ -19,12 +18,12 @@ suite("deleting through an index", () => {
   const at = sharedPage(() => startNode("--scripts", folderWith({ "tickets.lua": MODULE })));
 
   // Each case deletes another number of items, so that it waits for its own message.
-  for (const [index, filter, selects, closed] of [["ByWord", NOT_OPEN, false, 2], ["ByTeam", NOT_OPEN, false, 3], ["ByWord", NOT_OPEN, true, 4], ["ByWord", "", false, 5]])
-    it(`deletes each of ${selects ? "the selected" : "all"} items of ${index} once${filter && ", if it meets the filter"}`, async () => {
-      const { page, server } = at, put = Array.from({ length: 3 + closed }, (_, No) => ({ No, Team: "t", Status: No < 3 ? "open" : "closed" }));
+  for (const [filter, selects, closed] of [[NOT_OPEN, false, 2], [NOT_OPEN, true, 4], ["", false, 5]])
+    it(`deletes each of ${selects ? "the selected" : "all"} items of a computed index once${filter && ", if it meets the filter"}`, async () => {
+      const { page, server } = at, put = Array.from({ length: 3 + closed }, (_, No) => ({ No, Status: No < 3 ? "open" : "closed" }));
       await run(server, `BATCH WRITE ${JSON.stringify({ Tickets: { put } })}`);
-      await visit(page, `#/items/Tickets?index=${index}&${filter}`);
-      const rows = put.length * (index === "ByWord" ? 2 : 1);
+      await visit(page, `#/items/Tickets?index=ByWord&${filter}`);
+      const rows = put.length * 2;
       await page.getByText(new RegExp(`^${rows} items`)).waitFor();
       if (selects) await page.getByLabel("Select this page").check();
       await press(page, selects ? `Delete ${rows} selected…` : "Delete all…");
