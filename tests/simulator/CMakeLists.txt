@@ -61,6 +61,7 @@ endif()
 
 # Whole shards, with the libraries of the build: in a sanitized one, what they do is watched too.
 set(machines machines.c speeds.c lossy_disk.c)
+add_link_options(-Wl,--wrap=pl_group_confirmed) # for machines.c
 add_executable(shard_simulator shard_test.c shards.c ${machines})
 target_include_directories(shard_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(shard_simulator PRIVATE pl_node_replica)
@@ -106,6 +107,9 @@ foreach(name read watermark absence transaction condition barrier)
   pl_mutant_program(${name}_unconfirmed ring_simulator $<TARGET_OBJECTS:planted_${name}_unconfirmed>)
   pl_must_fail(${name}_unconfirmed ${name}_unconfirmed 2000 1)
 endforeach()
+pl_test(simulator/ring_deposed ring_simulator --deposed 10)
+pl_mutant_program(prepare_unconfirmed ring_simulator $<TARGET_OBJECTS:planted_prepare_unconfirmed>)
+pl_must_fail(prepare_unconfirmed prepare_unconfirmed --deposed 200 1)
 pl_mutant_program(planner_of_deposed ring_simulator $<TARGET_OBJECTS:planted_planner_of_deposed>)
 pl_must_fail(planner_of_deposed planner_of_deposed 2000 1048) # a seed that has shown it, which only saves time
 

@@ -984,12 +984,36 @@ static void end_round(struct replica *replica)
         replica->is_woken = true;
 }
 
+static struct replica *running; /* whose thread runs now */
+
+typeof(pl_group_confirmed) __real_pl_group_confirmed, __wrap_pl_group_confirmed;
+
+static void count_confirmed_round(struct replica *replica)
+{
+    uint64_t confirmed = __real_pl_group_confirmed(replica->shard->group);
+
+    replica->confirmed_rounds += confirmed > replica->confirmed;
+    replica->confirmed = confirmed;
+}
+
+/* New voters can put a confirmation back in the turn in which the shard has used it, so it is counted as the shard sees it. */
+uint64_t __wrap_pl_group_confirmed(const struct pl_group *group)
+{
+    if (running != NULL && running->shard != NULL && running->shard->group == group)
+        count_confirmed_round(running);
+    return __real_pl_group_confirmed(group);
+}
+
 static void run_thread(struct replica *replica)
 {
+    running = replica;
     if (replica->resumes_ms == 0 && !sleeps(replica))
         begin_round(replica);
     if (replica->resumes_ms != 0 && replica->resumes_ms <= replica->machine->all->now_ms)
         end_round(replica);
+    if (replica->shard != NULL)
+        count_confirmed_round(replica);
+    running = NULL;
 }
 
 static void pass_ms(struct machine *machine)
@@ -1019,34 +1043,30 @@ uint64_t replica_deposed_term(const struct replica *replica)
     return term < replica->machine->all->newest_terms[replica->group % MACHINES_GROUPS] ? term : 0;
 }
 
-static struct pl_members newest_members(const struct pl_consensus *consensus)
-{
-    return consensus == NULL ? (struct pl_members){ 0 }
-                             : *pl_consensus_members(consensus, pl_consensus_last(consensus));
-}
-
 struct replica_grounds replica_grounds_of(const struct replica *replica)
 {
     const struct pl_shard *shard = replica->shard;
+    uint64_t confirmed;
 
     if (!pl_shard_leads(shard))
         return (struct replica_grounds){ 0 };
-    return (struct replica_grounds){ pl_shard_lead_term(shard), replica_deposed_term(replica) != 0,
-                                     pl_group_confirmed(shard->group), pl_shard_applied(shard)->entry,
-                                     newest_members(shard->group->consensus) };
+    confirmed = __real_pl_group_confirmed(shard->group);
+    return (struct replica_grounds){
+        .term = pl_shard_lead_term(shard),
+        .is_deposed = replica_deposed_term(replica) != 0,
+        .is_sole_voter = confirmed == UINT64_MAX,
+        .confirmed_rounds = replica->confirmed_rounds + (confirmed > replica->confirmed),
+        .applied_entry = pl_shard_applied(shard)->entry,
+    };
 }
 
-/*
- * Such an answer is wrong only now and then, so its grounds are asked for. New voters may have answered earlier than the old
- * ones, so after a change of members `confirmed` can be back where it was before the confirmation.
- */
+/* Such an answer is wrong only now and then, so its grounds are asked for. */
 void replica_check_answer(const struct replica *replica, struct replica_grounds asked, const char *what)
 {
     struct replica_grounds now = replica_grounds_of(replica);
     struct machine *machine = replica->machine;
-    bool is_unconfirmed = now.confirmed == asked.confirmed && now.confirmed != UINT64_MAX &&
-                          now.applied_entry == asked.applied_entry &&
-                          pl_members_equal(&now.members, &asked.members);
+    bool is_unconfirmed = now.confirmed_rounds == asked.confirmed_rounds && !asked.is_sole_voter &&
+                          !now.is_sole_voter && now.applied_entry == asked.applied_entry;
 
     if (asked.term != 0 && asked.term == pl_shard_lead_term(replica->shard) &&
         (asked.is_deposed || is_unconfirmed))

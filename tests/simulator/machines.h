@@ -39,7 +39,9 @@ struct replica {
         task_done_ms[PL_DISK_TASKS]; /* when its disk will be through with each; 0: it is not under way */
     uint64_t resumes_ms; /* when its thread goes on in the middle of a round; 0: it does not stall */
     uint64_t seen_entry,
-        compared_entry; /* when it was last compared with other states, and with its leader */
+        compared_entry;        /* when it was last compared with other states, and with its leader */
+    uint64_t confirmed;        /* pl_group_confirmed(), when it was last seen */
+    uint64_t confirmed_rounds; /* how often that has risen */
     bool led;
     bool is_woken; /* see `is_lazy` */
     uint64_t start, start_entry;
@@ -207,9 +209,8 @@ uint64_t replica_deposed_term(const struct replica *replica);
 /** How a replica stood when it was asked something. Zeroes: it did not lead. */
 struct replica_grounds {
     uint64_t term;
-    bool is_deposed;
-    uint64_t confirmed, applied_entry;
-    struct pl_members members; /* the newest in its log, whose majority confirms */
+    bool is_deposed, is_sole_voter;
+    uint64_t confirmed_rounds, applied_entry;
 };
 struct replica_grounds replica_grounds_of(const struct replica *replica);
 

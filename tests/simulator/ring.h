@@ -776,6 +776,7 @@ enum ring_variant {
     RING_LARGE,        /* some commits have thousands of writes */
     RING_UNIQUE,       /* the tables have unique global indexes. Half of the seeds are also uneven */
     RING_WITH_SCANS,   /* like RING_UNEVEN, with functions that scan */
+    RING_DEPOSED,      /* frozen leaders, and transactions that only read */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

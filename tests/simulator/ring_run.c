@@ -54,6 +54,7 @@ struct run {
     uint32_t restarts;         /* see restart_aimed() */
     uint64_t end_ms;           /* of the faults; 0: they have not begun */
     bool has_one_group;        /* for good */
+    bool needs_many_groups;    /* one for each node */
     bool has_many_commits;     /* the variant RING_MANY_COMMITS */
     bool has_outage;           /* is still to come, and outlasts the waits between groups */
     uint64_t resume_ms;        /* of a ring that is paused */
@@ -684,6 +685,40 @@ static void spread_and_slow_down(struct run *run)
     ring->late_ms = chance(run, 4) == 0 ? 0 : 8U * ring->machines.speeds.slow_ms;
 }
 
+/*
+ * A deposed leader that has taken a write can answer nothing behind it, whether it asks for a confirmation or not. So once the
+ * accounts are spread, hardly anything is written, and leaders are frozen in the middle of transactions that only read.
+ */
+static void depose_idle_leaders(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    while (!failed(run) && (!is_wide(ring) || ring_find_unrest(ring) != NULL) &&
+           ring->machines.now_ms < RUN_MS)
+        pass_ms(run);
+    run->end_ms = ring->machines.now_ms + RUN_MS;
+    run->density[FREEZE] = 200;
+    ring->think_ms = RUN_MS;
+    ring->teller_think_ms = 50;
+    ring->readers = 8;
+}
+
+static void draw_deposed(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    run->has_one_group = false;
+    run->down_ms = 1;
+    run->upgrade_ms = 1;
+    run->end_ms = 0;
+    ring->has_faults = true;
+    ring->calm_ms = UINT64_MAX;
+    ring->found_ms = 0;
+    ring->teller_think_ms = CALM_THINK_MS;
+    ring->hot_branches = RING_BRANCHES;
+    ring->schema.pause_ms = ring->barrier.pause_ms = 0;
+}
+
 /* The tables need the newest feature, so the faults wait for them. */
 static void create_unique_tables(struct run *run)
 {
@@ -833,10 +868,10 @@ static void draw_groups(struct run *run, uint64_t seed, uint16_t i)
     struct ring_node *node = &run->ring.nodes[i];
 
     node->has_set_groups = asked != NULL ? strcmp(asked, "default") != 0 : seed % DEFAULT_GROUPS_SEEDS != 0;
-    node->has_set_groups |= run->ring.is_uneven || run->ring.has_ballast;
+    node->has_set_groups |= run->needs_many_groups;
     if (run->has_one_group)
         node->groups = 0;
-    else if (run->ring.is_uneven || run->ring.has_ballast)
+    else if (run->needs_many_groups)
         node->groups = 1;
     else if (node->has_set_groups)
         node->groups = i <= 2 || chance(run, count) < 2;
@@ -862,6 +897,7 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
     ring_truth_init(ring);
     ring_clients_init(ring);
     run->end_ms = RUN_MS;
+    run->needs_many_groups = ring->is_uneven || variant == RING_NARROW || variant == RING_DEPOSED;
     draw_settings(run);
     if (variant == RING_MANY_COMMITS)
         draw_many_commits(run);
@@ -869,12 +905,14 @@ static void begin(struct run *run, uint64_t seed, enum ring_variant variant, con
         draw_uneven(run);
     else if (variant == RING_NARROW)
         draw_narrow(run);
+    else if (variant == RING_DEPOSED)
+        draw_deposed(run);
     else if (chance(run, 16) == 0 && !machines->needs_admission)
         draw_calm(run);
     else
         draw_faults(run);
     if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0 && variant != RING_NARROW &&
-        (!ring->is_uneven || run->aimed > 0))
+        variant != RING_DEPOSED && (!ring->is_uneven || run->aimed > 0))
         run->pair_cuts = 50 + (uint32_t)chance(run, 200);
     if (variant == RING_PLAIN && run->ring.events[RING_CALM] == 0 && chance(run, 4) == 0)
         machines_draw_speeds(machines, MACHINES_SLOW_DISKS);
@@ -920,6 +958,8 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
         spread_and_slow_down(run);
     if (variant == RING_NARROW)
         transfer_over_narrow_links(run);
+    if (variant == RING_DEPOSED)
+        depose_idle_leaders(run);
     while (has_faults(run) && !failed(run))
         pass_ms(run);
     ring_copies_end(&run->ring);

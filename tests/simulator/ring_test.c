@@ -90,7 +90,7 @@ int main(int argc, char **argv)
     static const char *const flags[] = {
         [RING_WITH_ARCHIVE] = "--archive", [RING_MANY_COMMITS] = "--coverage", [RING_NARROW] = "--narrow",
         [RING_UNEVEN] = "--uneven",        [RING_LARGE] = "--large",           [RING_UNIQUE] = "--unique",
-        [RING_WITH_SCANS] = "--scans"
+        [RING_WITH_SCANS] = "--scans",     [RING_DEPOSED] = "--deposed"
     };
 
     for (enum ring_variant variant = 0; argc > 1 && variant < sizeof flags / sizeof flags[0]; variant++)

@@ -98,7 +98,7 @@ pl_mutant(stored_is_committed member_test)
 pl_mutant(end_is_applied member_test)
 pl_mutant(start_trusts_deposed member_test)
 foreach(name inquiry_unconfirmed resolve_unconfirmed fetch_unconfirmed gap_unconfirmed archiver_unconfirmed
-             prepare_unconfirmed call_of_other_term)
+             call_of_other_term)
   pl_mutant(${name} confirmation_test)
 endforeach()
 pl_mutant(delivery_outruns_catalog cross_group_test)
