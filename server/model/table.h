@@ -205,6 +205,7 @@ struct pl_trigger {
     bool paused;       /* it does not run, and keeps its position in the stream */
     bool is_omitted;   /* by its module. Then it is paused (engine/catalog/schema_triggers.h) */
     bool is_unordered; /* a record that `deliver` fails on is retried apart from the others */
+    bool has_unused_flag; /* 0.7.0 may store it. Nodes of both releases must encode a table alike */
 
     /* For `lambda`, which is a kind of `deliver`. */
     bool is_lambda;

@@ -71,7 +71,7 @@ enum {
     HAS_FILTER = 8,
     DELIVER = 16,
     PAUSED = 32,
-    UNUSED_FLAG = 64, /* 0.7.0 was the last to write it */
+    UNUSED_FLAG = 64, /* 0.7.0 was the last to set it */
     LAMBDA = 128
 };
 enum { PROTECTED = 1, HOLDS_SESSIONS = 2 };
@@ -249,6 +249,8 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
         flags |= PAUSED;
     if (trigger->is_lambda)
         flags |= LAMBDA;
+    if (trigger->has_unused_flag)
+        flags |= UNUSED_FLAG;
     put_text(out, trigger->name);
     put_u32(out, trigger->id);
     put_u64(out, (uint64_t)trigger->created_ms);
@@ -632,6 +634,7 @@ static void take_trigger(struct decoder *d, struct pl_trigger *trigger)
     trigger->id = take_u32(d);
     trigger->created_ms = (int64_t)take_u64(d);
     flags = take_u8(d, UINT8_MAX);
+    trigger->has_unused_flag = (flags & UNUSED_FLAG) != 0;
     trigger->on_insert = (flags & ON_INSERT) != 0;
     trigger->on_modify = (flags & ON_MODIFY) != 0;
     trigger->on_remove = (flags & ON_REMOVE) != 0;

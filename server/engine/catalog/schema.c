@@ -327,6 +327,7 @@ static void carry_over_triggers(struct pl_catalog *catalog, const struct pl_tabl
 
         trigger->id = old != NULL ? old->id : pl_catalog_draw_id(catalog, change);
         trigger->created_ms = old != NULL && !moves_here(current, old, trigger) ? old->created_ms : now_ms;
+        trigger->has_unused_flag = old != NULL && old->has_unused_flag;
     }
 }
 
