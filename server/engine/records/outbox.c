@@ -209,17 +209,18 @@ static void write_record(uint32_t table_id, struct pl_bytes entries, uint16_t ta
 static int push_record(const struct pl_outbox_routes *routes, const struct pl_write_view *view,
                        struct pl_outbox_pair pair, struct pl_bytes record, struct pl_buf *change)
 {
+    bool may_use_head = routes->acknowledged != NULL;
     uint8_t key[PL_OUTBOX_KEY_BYTES];
     struct pl_outbox_head head;
     int rc = pl_outbox_get_head(view, pair, &head);
 
     if (rc != 0)
         return rc;
-    if (head.record.len > 0 && routes->acknowledged(routes->state, pair) >= head.drawn)
+    if (head.record.len > 0 && may_use_head && routes->acknowledged(routes->state, pair) >= head.drawn)
         head = emptied(&head);
     if (head.record.len > 0)
         pl_change_put(change, pl_outbox_key(key, pair, head.drawn), head.record);
-    head.record = head.drawn == head.removed ? record : pl_str("");
+    head.record = may_use_head && head.drawn == head.removed ? record : pl_str("");
     head.drawn++;
     head.bytes += record.len;
     if (head.record.len == 0)

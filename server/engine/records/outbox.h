@@ -35,7 +35,7 @@ struct pl_outbox_routes {
     const uint32_t *epochs;       /* as in ownership.h */
     const uint64_t *queued_bytes; /* for that target. NULL: not known */
 
-    /** The last number that the target is known to have applied. */
+    /** The last number that the target is known to have applied. NULL, as in a backup: no record may become part of a head. */
     uint64_t (*acknowledged)(void *state, struct pl_outbox_pair pair);
     void *state;
 };
