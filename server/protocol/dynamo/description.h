@@ -2,6 +2,7 @@
 #ifndef PL_PROTOCOL_DYNAMO_DESCRIPTION_H
 #define PL_PROTOCOL_DYNAMO_DESCRIPTION_H
 
+#include "model/json/writer.h"
 #include "protocol/dynamo/arn.h"
 
 /**
@@ -49,7 +50,7 @@ void pl_dynamo_time_write(struct pl_buf *out, int64_t ms);
 void pl_dynamo_label_write(struct pl_buf *out, int64_t ms);
 
 /** `"KeySchema":[...]` */
-void pl_dynamo_key_schema_write(struct pl_buf *out, const struct pl_key_schema *keys);
+void pl_dynamo_key_schema_write(struct pl_json_writer *w, const struct pl_key_schema *keys);
 
 /**
  * CREATING or UPDATING for as long as the server is told to show it. Also CREATING while the table is being restored, and

@@ -325,8 +325,7 @@ static int write_description(struct pl_dynamo_request *request, const struct pl_
     pl_dynamo_time_write(out, table->stream_created_ms);
     pl_buf_append_bytes(out, pl_str(",\"TableName\":"));
     pl_json_write_string(out, table->name);
-    pl_buf_append_byte(out, ',');
-    pl_dynamo_key_schema_write(out, &table->keys);
+    pl_dynamo_key_schema_write(&(struct pl_json_writer){ .out = out, .needs_comma = true }, &table->keys);
     write_shards(request, table, shards);
     pl_buf_append_bytes(out, pl_str("}}"));
     return 0;

@@ -202,22 +202,25 @@ void pl_dynamo_vector_index_write(struct pl_buf *out, const struct pl_dynamo_nod
     pl_buf_append_byte(out, '}');
 }
 
-void pl_dynamo_vector_index_describe(struct pl_buf *out, const struct pl_index *index)
+void pl_dynamo_vector_index_describe(struct pl_json_writer *w, const struct pl_index *index)
 {
     const struct pl_vector_index *vector = index->vector;
     uint32_t hashes = index->keys.partition_count, count = hashes + vector->filter_count;
 
-    pl_buf_append_bytes(out, pl_str("\"VectorAttribute\":{\"AttributeName\":"));
-    pl_json_write_string(out, vector->attribute);
-    pl_buf_append_format(out, "},\"Dimensions\":%u,\"DistanceFunction\":\"%s\"", vector->dimensions,
-                         distances[vector->distance]);
+    pl_json_begin_object(w, "VectorAttribute");
+    pl_json_put_bytes(w, "AttributeName", vector->attribute);
+    pl_json_end_object(w);
+    pl_json_put_uint(w, "Dimensions", vector->dimensions);
+    pl_json_put_text(w, "DistanceFunction", distances[vector->distance]);
+    if (count == 0)
+        return;
+    pl_json_begin_array(w, "SearchSchema");
     for (uint32_t i = 0; i < count; i++) {
-        pl_buf_append_bytes(
-            out, pl_str(i == 0 ? ",\"SearchSchema\":[{\"AttributeName\":" : ",{\"AttributeName\":"));
-        pl_json_write_string(out,
-                             i < hashes ? index->keys.partition[i].name : vector->filters[i - hashes].name);
-        pl_buf_append_format(out, ",\"SearchSchemaElementType\":\"%s\"}",
-                             i < hashes ? "HASH" : "INLINE_FILTER");
+        pl_json_begin_object(w, NULL);
+        pl_json_put_bytes(w, "AttributeName",
+                          i < hashes ? index->keys.partition[i].name : vector->filters[i - hashes].name);
+        pl_json_put_text(w, "SearchSchemaElementType", i < hashes ? "HASH" : "INLINE_FILTER");
+        pl_json_end_object(w);
     }
-    pl_buf_append(out, "]", count > 0);
+    pl_json_end_array(w);
 }

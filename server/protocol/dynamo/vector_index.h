@@ -2,6 +2,7 @@
 #ifndef PL_PROTOCOL_DYNAMO_VECTOR_INDEX_H
 #define PL_PROTOCOL_DYNAMO_VECTOR_INDEX_H
 
+#include "model/json/writer.h"
 #include "protocol/dynamo/index_input.h"
 
 /** A VectorIndex, or the action that creates one: checked, and written in the form of model/table.h. */
@@ -23,7 +24,7 @@ bool pl_dynamo_vector_index_matches(const struct pl_dynamo_node *index, const st
 void pl_dynamo_vector_index_write(struct pl_buf *out, const struct pl_dynamo_node *attributes,
                                   const struct pl_dynamo_node *index);
 
-/** The members that only the description of a vector index has, without a comma before or after them. */
-void pl_dynamo_vector_index_describe(struct pl_buf *out, const struct pl_index *index);
+/** The members that only the description of a vector index has. */
+void pl_dynamo_vector_index_describe(struct pl_json_writer *w, const struct pl_index *index);
 
 #endif
