@@ -8,6 +8,7 @@ add_library(pl_engine_execute STATIC
   computed_entries.c
   computed_index.c
   dead_letter.c
+  empty_lists.c
   evaluate.c
   expiry.c
   filter_check.c

@@ -4,6 +4,7 @@
 #include "base/trusted_clock.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/claims.h"
+#include "engine/execute/empty_lists.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
 #include "engine/execute/prepare.h"
@@ -300,26 +301,6 @@ static int run_before_write(struct write *w)
     return check_key_kept(w);
 }
 
-/* Lua's {} is a map, even where a list is declared. The two are encoded alike, except for their tags. False: none was changed. */
-static bool make_empty_lists(struct write *w)
-{
-    struct pl_bytes rest = pl_arena_copy(&w->evaluator->arena, w->new.bytes), name;
-    struct pl_value value;
-    bool has_changed = false;
-
-    for (struct pl_bytes copy = rest; copy.data != NULL && pl_attribute_take(&rest, &name, &value);) {
-        const struct pl_declared_type *declared = pl_declared_types_find(w->table->attributes, name);
-
-        if (declared == NULL || declared->type != PL_TYPE_L || value.type != PL_TYPE_M ||
-            value.payload.len > 0)
-            continue;
-        *(char *)value.whole.data = PL_TYPE_L;
-        w->new.bytes = copy;
-        has_changed = true;
-    }
-    return has_changed;
-}
-
 /* `asked` is the item that before_write has got. A client's own map stays one. */
 static int check_types(struct write *w, struct pl_item asked)
 {
@@ -331,7 +312,7 @@ static int check_types(struct write *w, struct pl_item asked)
         return 0;
     rc = pl_declared_types_check_item(w->table->attributes, w->table->name, w->new,
                                       w->has_old ? &w->old : NULL, &w->evaluator->why);
-    if (rc == 0 || is_of_client || !make_empty_lists(w))
+    if (rc == 0 || is_of_client || !pl_empty_lists_make(w->table->attributes, &w->evaluator->arena, &w->new))
         return rc;
     w->evaluator->why.text[0] = '\0';
     return check_types(w, asked);

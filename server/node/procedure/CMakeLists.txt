@@ -8,6 +8,7 @@ add_library(pl_node_procedure STATIC
   lookup.c
   migrated.c
   one_state.c
+  own_writes.c
   page.c
   page_hits.c
   page_rows.c

@@ -2,6 +2,7 @@
 #include "engine/script/diagnostics/load_checks.h"
 
 #include "engine/script/diagnostics/diagnostics.h"
+#include "engine/script/diagnostics/load_checks_internal.h"
 #include "engine/script/diagnostics/spelling.h"
 #include "engine/script/modules/inheritance.h"
 #include "engine/script/modules/require.h"
@@ -12,21 +13,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define NAME(bytes) (int)((bytes).len < NAME_SHOWN_MAX ? (bytes).len : NAME_SHOWN_MAX), (bytes).data
+enum { FOLLOWED_CALLS = 2 };
 
-enum { NAME_SHOWN_MAX = 64, FOLLOWED_CALLS = 2 };
-
-struct checks {
-    lua_State *L;
-    const struct pl_lua_file *file;
-    const struct pl_table *table; /* NULL: the module has only routines */
-    struct pl_findings *findings;
-    int definition; /* its stack index */
-    uint64_t hash;  /* of the code that the present check depends on */
-};
-
-__attribute__((format(printf, 4, 5))) static void
-report_token(struct checks *c, const struct pl_lua_file *file, struct pl_bytes token, const char *format, ...)
+void pl_checks_report_token(struct pl_checks *c, const struct pl_lua_file *file, struct pl_bytes token,
+                            const char *format, ...)
 {
     char message[PL_REASON_MAX];
     va_list arguments;
@@ -41,7 +31,7 @@ report_token(struct checks *c, const struct pl_lua_file *file, struct pl_bytes t
 }
 
 /* The message follows the field's path. */
-__attribute__((format(printf, 3, 4))) static void report_field(struct checks *c, const char *path,
+__attribute__((format(printf, 3, 4))) static void report_field(struct pl_checks *c, const char *path,
                                                                const char *format, ...)
 {
     char rest[PL_REASON_MAX];
@@ -56,8 +46,7 @@ __attribute__((format(printf, 3, 4))) static void report_field(struct checks *c,
                     message.text);
 }
 
-/* Replace the value on top of the stack, which need not be a table, by its field. Returns the field's type. */
-static int descend(lua_State *L, struct pl_bytes name)
+int pl_checks_descend(lua_State *L, struct pl_bytes name)
 {
     lua_pushlstring(L, name.data, name.len);
     if (lua_istable(L, -2)) {
@@ -71,24 +60,16 @@ static int descend(lua_State *L, struct pl_bytes name)
 }
 
 /* Push definition[collection][name][field], and return its type. */
-static int push_member_field(struct checks *c, const char *collection, struct pl_bytes name,
+static int push_member_field(struct pl_checks *c, const char *collection, struct pl_bytes name,
                              const char *field)
 {
     lua_pushvalue(c->L, c->definition);
-    descend(c->L, pl_str(collection));
-    descend(c->L, name);
-    return descend(c->L, pl_str(field));
+    pl_checks_descend(c->L, pl_str(collection));
+    pl_checks_descend(c->L, name);
+    return pl_checks_descend(c->L, pl_str(field));
 }
 
 /* ---- the uses of a variable ------------------------------------------------------------------------- */
-
-/* A walk over the rest of a variable's scope. */
-struct uses {
-    const struct pl_lua_file *file;
-    struct pl_source_scan scan;
-    struct pl_bytes variable;
-    uint32_t depth;
-};
 
 /* The scan stands at `function`. Advance to its first parameter, or else to the closing bracket. */
 static void enter_parameters(struct pl_source_scan *s)
@@ -98,7 +79,7 @@ static void enter_parameters(struct pl_source_scan *s)
             return;
 }
 
-static bool has_parameter(struct pl_source_scan s, struct pl_bytes name)
+bool pl_checks_has_parameter(struct pl_source_scan s, struct pl_bytes name)
 {
     for (enter_parameters(&s); !pl_source_is_among(s.token, " ) ");)
         if (pl_bytes_equal(s.token, name) || !pl_source_scan_next(&s))
@@ -106,13 +87,12 @@ static bool has_parameter(struct pl_source_scan s, struct pl_bytes name)
     return false;
 }
 
-/* False at the end of the scope, and where the name may get another value. */
-static bool next_use(struct uses *u)
+bool pl_uses_next(struct pl_uses *u)
 {
     struct pl_source_scan *s = &u->scan;
 
     while (pl_source_scan_next(s) && s->depth >= u->depth) {
-        if (pl_source_is_among(s->token, " function ") && has_parameter(*s, u->variable))
+        if (pl_source_is_among(s->token, " function ") && pl_checks_has_parameter(*s, u->variable))
             return false;
         if (pl_bytes_equal(s->token, u->variable) && !pl_source_is_among(s->before, " . : "))
             return !pl_source_is_among(s->before, " local for ") && !pl_source_is_among(s->after, " = in ");
@@ -120,8 +100,7 @@ static bool next_use(struct uses *u)
     return false;
 }
 
-/* Pop a value. If it is a function from an own file, begin a walk over the uses of its parameter at `place`, from 0. */
-static bool take_parameter(struct checks *c, int place, struct uses *out)
+bool pl_checks_take_parameter(struct pl_checks *c, int place, struct pl_uses *out)
 {
     const struct pl_lua_files *files = pl_require_files(c->L);
     const char *parameter = lua_isfunction(c->L, -1) ? lua_getlocal(c->L, NULL, place + 1) : NULL;
@@ -130,7 +109,7 @@ static bool take_parameter(struct checks *c, int place, struct uses *out)
     lua_Debug function;
     int line = 1;
 
-    *out = (struct uses){ 0 };
+    *out = (struct pl_uses){ 0 };
     if (parameter == NULL || files == NULL) {
         lua_pop(c->L, 1);
         return false;
@@ -147,7 +126,7 @@ static bool take_parameter(struct checks *c, int place, struct uses *out)
         for (; counted < at.token.data; counted++)
             line += *counted == '\n';
         if (line != function.linedefined || !pl_source_is_among(at.token, " function ") ||
-            !has_parameter(at, pl_str(parameter)))
+            !pl_checks_has_parameter(at, pl_str(parameter)))
             continue;
         if (out->depth != 0)
             return false; /* the line has two such functions */
@@ -160,188 +139,9 @@ static bool take_parameter(struct checks *c, int place, struct uses *out)
     return out->depth != 0;
 }
 
-static bool take_function(struct checks *c, struct uses *out)
+static bool take_function(struct pl_checks *c, struct pl_uses *out)
 {
-    return take_parameter(c, 0, out);
-}
-
-/* Whether the rest of the scope has one of the `words`, or else the variable. */
-static bool mentions(struct uses u, const char *words)
-{
-    while (pl_source_scan_next(&u.scan) && u.scan.depth >= u.depth)
-        if (words != NULL ? pl_source_is_among(u.scan.token, words)
-                          : pl_bytes_equal(u.scan.token, u.variable))
-            return true;
-    return false;
-}
-
-/* ---- parameters and results ------------------------------------------------------------------------- */
-
-enum { PARAMETERS_MAX = 3 };
-
-/* The function of each member of `collection`, or else the module's own. A member may be that function, or have it as `field`. */
-static const struct signature {
-    const char *collection, *field;
-    const char *shown;
-    const char *parameters[PARAMETERS_MAX]; /* their usual names */
-    bool needs_result;
-} signatures[] = {
-    { NULL, "before_write", "before_write(old, new)", { "old", "new" }, false },
-    { "conditions", "", "a condition(old, new, args)", { "old", "new", "args" }, true },
-    { "indexes", "project", "project(item)", { "item" }, true },
-    { "triggers", "filter", "filter(record)", { "record" }, true },
-    { "triggers", "run", "run(records, db)", { "records", "db" }, false },
-    { "triggers", "deliver", "deliver(record, db, http)", { "record", "db", "http" }, false },
-    { "procedures", "run", "a procedure(db, args)", { "db", "args" }, false },
-    { "migrations", "run", "run(item)", { "item" }, false },
-    { "jobs", "run", "run(db, http, due)", { "db", "http", "due" }, false },
-};
-
-static bool is_surplus(const struct signature *signature, int place)
-{
-    return place >= PARAMETERS_MAX || signature->parameters[place] == NULL;
-}
-
-static bool is_misplaced(const struct signature *signature, int place, const char *name)
-{
-    for (int i = 0; !is_surplus(signature, i); i++)
-        if (strcmp(name, signature->parameters[i]) == 0)
-            return i != place;
-    return is_surplus(signature, place) && pl_source_is_among(pl_str(name), " old new db args http ");
-}
-
-/* Only the server calls a function that is the value of a field, if the file never uses that field. `u` is of a parameter. */
-static bool has_no_other_caller(struct uses u)
-{
-    struct pl_bytes field = pl_str(""), assigned = field;
-    struct pl_source_scan s = pl_source_scan_begin(u.file->text);
-
-    while (pl_source_scan_next(&s) && s.token.data < u.scan.token.data)
-        if (pl_source_is_among(s.before, " { , ; ") && pl_source_is_among(s.after, " = "))
-            assigned = s.token;
-        else if (pl_source_is_among(s.token, " function "))
-            field = pl_source_is_among(s.before, " = ") ? assigned : pl_str("");
-        else if (!pl_source_is_among(s.token, " = "))
-            assigned = pl_str("");
-    for (s = pl_source_scan_begin(u.file->text); field.len > 0 && pl_source_scan_next(&s);)
-        if (pl_bytes_equal(s.token, field) && pl_source_is_among(s.before, " . "))
-            return false;
-    return field.len > 0;
-}
-
-/* The only parameter of a hook is the stored item. To return or copy it undoes the write. */
-static bool is_taken_for_new(const char *name, struct uses u)
-{
-    static const char *const stems[] = { "old", "prev", "before", "exist", "stored", "current" };
-
-    for (size_t i = 0; i < sizeof stems / sizeof stems[0]; i++)
-        if (strcasestr(name, stems[i]) != NULL)
-            return false;
-    while (pl_source_scan_next(&u.scan) && u.scan.depth >= u.depth) {
-        struct pl_source_scan s = u.scan;
-
-        if ((pl_source_is_among(s.token, " return ") ||
-             (pl_source_is_among(s.token, " copy ") && pl_source_take(&s, PL_TOKENS(" ( ")))) &&
-            pl_source_take(&s, PL_TOKENS("")) && pl_bytes_equal(s.token, u.variable) &&
-            !pl_source_is_among(s.after, " . [ == ~= and "))
-            return true;
-    }
-    return strcmp(name, "item") == 0;
-}
-
-__attribute__((format(printf, 3, 4))) static void report_function(struct checks *c, const lua_Debug *function,
-                                                                  const char *format, ...)
-{
-    char message[PL_REASON_MAX];
-    va_list arguments;
-
-    va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
-    va_end(arguments);
-    pl_findings_add(c->findings, c->hash, function->short_src, (uint32_t)function->linedefined, message);
-}
-
-/* The function is on top of the stack. A parameter that it never uses does no harm. */
-static bool is_wrong_parameter(struct checks *c, const struct signature *signature, const lua_Debug *function,
-                               int place)
-{
-    const char *name = lua_getlocal(c->L, NULL, place + 1);
-    bool is_lone = signature->collection == NULL && function->nparams == 1 && !function->isvararg;
-    bool is_wrong = is_misplaced(signature, place, name);
-    struct uses u;
-
-    if (!is_wrong && !is_lone && !is_surplus(signature, place))
-        return false;
-    lua_pushvalue(c->L, -1);
-    if (!take_parameter(c, place, &u))
-        return is_wrong || (is_lone && strcmp(name, "item") == 0);
-    if (!mentions(u, NULL))
-        return false;
-    if (is_wrong || is_lone)
-        return is_wrong || is_taken_for_new(name, u);
-    return strcmp(lua_getlocal(c->L, NULL, 1), "self") == 0 || (has_no_other_caller(u) && next_use(&u));
-}
-
-/* The function is on top of the stack. */
-static void check_parameters(struct checks *c, const struct signature *signature, const lua_Debug *function)
-{
-    const char *name;
-
-    for (int place = 0; (name = lua_getlocal(c->L, NULL, place + 1)) != NULL; place++) {
-        if (!is_wrong_parameter(c, signature, function, place))
-            continue;
-        report_function(c, function, "parameter %d is named %s, but the function is called as %s: %s",
-                        place + 1, name, signature->shown,
-                        strcmp(lua_getlocal(c->L, NULL, 1), "self") == 0
-                            ? "define it with a dot instead of a colon"
-                            : "give it these parameters");
-        return;
-    }
-}
-
-/* The function is on top of the stack. One that only raises an error needs no result. */
-static void check_result(struct checks *c, const struct signature *signature, const lua_Debug *function)
-{
-    struct uses u;
-
-    lua_pushvalue(c->L, -1);
-    if (take_function(c, &u) && mentions(u, NULL) && !mentions(u, " return error assert refuse "))
-        report_function(c, function, "%s has no return statement, so it accepts nothing: return its result",
-                        signature->shown);
-}
-
-/* Pops the value. */
-static void check_function(struct checks *c, const struct signature *signature)
-{
-    lua_State *L = c->L;
-    lua_Debug function;
-
-    if (lua_isfunction(L, -1) && !lua_iscfunction(L, -1)) {
-        lua_pushvalue(L, -1);
-        lua_getinfo(L, ">Su", &function);
-        if (!pl_bytes_has_prefix(pl_str(function.source), pl_str("@" PL_ROCKS_FOLDER "/")))
-            check_parameters(c, signature, &function);
-        if (signature->needs_result)
-            check_result(c, signature, &function);
-    }
-    lua_pop(L, 1);
-}
-
-static void check_functions(struct checks *c, const struct signature *signature)
-{
-    lua_State *L = c->L;
-
-    lua_pushvalue(L, c->definition);
-    if (signature->collection == NULL) {
-        descend(L, pl_str(signature->field));
-        check_function(c, signature);
-        return;
-    }
-    if (descend(L, pl_str(signature->collection)) == LUA_TTABLE)
-        for (lua_pushnil(L); lua_next(L, -2) != 0; check_function(c, signature))
-            if (lua_istable(L, -1))
-                descend(L, pl_str(signature->field));
-    lua_pop(L, 1);
+    return pl_checks_take_parameter(c, 0, out);
 }
 
 /* ---- indexes ---------------------------------------------------------------------------------------- */
@@ -392,9 +192,9 @@ static bool is_misspelt(const struct pl_table *table, struct pl_bytes name, stru
     return false;
 }
 
-static bool reads_field(struct uses u, struct pl_bytes name)
+static bool reads_field(struct pl_uses u, struct pl_bytes name)
 {
-    while (next_use(&u))
+    while (pl_uses_next(&u))
         if (pl_source_take(&u.scan, PL_TOKENS(" . ", "")) && pl_bytes_equal(u.scan.token, name))
             return true;
     return false;
@@ -403,19 +203,19 @@ static bool reads_field(struct uses u, struct pl_bytes name)
 #define MISSPELT ", but the table has %.*s: correct the name, or declare it in attributes"
 
 /* A function that reads both names means both. */
-static void check_project_function(struct checks *c, const struct pl_index *index)
+static void check_project_function(struct pl_checks *c, const struct pl_index *index)
 {
-    struct uses all, u;
+    struct pl_uses all, u;
     struct pl_bytes meant;
 
     push_member_field(c, "indexes", index->name, "project");
     if (!take_function(c, &all))
         return;
-    for (u = all; next_use(&u);)
+    for (u = all; pl_uses_next(&u);)
         if (pl_source_take(&u.scan, PL_TOKENS(" . ", "")) && is_misspelt(c->table, u.scan.token, &meant) &&
             !reads_field(all, meant))
-            report_token(c, u.file, u.scan.token, "the project of %.*s reads %.*s" MISSPELT,
-                         NAME(index->name), NAME(u.scan.token), NAME(meant));
+            pl_checks_report_token(c, u.file, u.scan.token, "the project of %.*s reads %.*s" MISSPELT,
+                                   NAME(index->name), NAME(u.scan.token), NAME(meant));
 }
 
 static bool projects(const struct pl_index *index, struct pl_bytes name)
@@ -431,7 +231,7 @@ static bool has_type(struct pl_bytes name)
     return name.len > 2 && pl_source_is_among(pl_bytes(name.data + name.len - 2, 2), " :S :N :B ");
 }
 
-static void check_projected_names(struct checks *c, const struct pl_index *index)
+static void check_projected_names(struct pl_checks *c, const struct pl_index *index)
 {
     struct pl_reason path;
     struct pl_bytes meant;
@@ -462,7 +262,7 @@ static bool searches(const struct pl_text_fields *fields, struct pl_bytes name)
     return false;
 }
 
-static void check_searched_names(struct checks *c, const struct pl_index *index)
+static void check_searched_names(struct pl_checks *c, const struct pl_index *index)
 {
     const struct pl_text_fields *fields = &index->text->fields;
     struct pl_reason path;
@@ -474,7 +274,7 @@ static void check_searched_names(struct checks *c, const struct pl_index *index)
             report_field(c, path.text, " names %.*s" MISSPELT, NAME(field->name), NAME(meant));
 }
 
-static void check_indexes(struct checks *c)
+static void check_indexes(struct pl_checks *c)
 {
     for (uint32_t i = 0; i < c->table->text_index_count; i++)
         check_searched_names(c, &c->table->text_indexes[i]);
@@ -488,16 +288,17 @@ static void check_indexes(struct checks *c)
 /* ---- triggers --------------------------------------------------------------------------------------- */
 
 /* The scan stands at the last token of a record. */
-static void check_event(struct checks *c, const struct pl_lua_file *file, struct pl_source_scan s)
+static void check_event(struct pl_checks *c, const struct pl_lua_file *file, struct pl_source_scan s)
 {
     struct pl_bytes event;
 
     if (pl_source_take(&s, PL_TOKENS(" . ", " event ", " == ~= ")) && pl_source_scan_next(&s) &&
         pl_source_unquote(s.token, &event) && !pl_source_is_among(s.after, " .. ") &&
         !pl_source_is_among(event, " insert modify remove "))
-        report_token(c, file, s.token,
-                     "a record's event is never %.*s: compare it with \"insert\", \"modify\" or \"remove\"",
-                     NAME(s.token));
+        pl_checks_report_token(
+            c, file, s.token,
+            "a record's event is never %.*s: compare it with \"insert\", \"modify\" or \"remove\"",
+            NAME(s.token));
 }
 
 /* `use` stands at a whole argument. Find the name of the function that is called, and the argument's place. */
@@ -529,9 +330,10 @@ static bool find_call(struct pl_source_scan s, const struct pl_source_scan *use,
 }
 
 /* Begin a walk over a parameter of the file's only function with this name. */
-static bool find_parameter(const struct pl_lua_file *file, struct pl_bytes name, int place, struct uses *out)
+static bool find_parameter(const struct pl_lua_file *file, struct pl_bytes name, int place,
+                           struct pl_uses *out)
 {
-    *out = (struct uses){ .file = file };
+    *out = (struct pl_uses){ .file = file };
     for (struct pl_source_scan s = pl_source_scan_begin(file->text); pl_source_scan_next(&s);) {
         if (!pl_bytes_equal(s.token, name) ||
             !(pl_source_is_among(s.before, " function local ") || pl_source_is_among(s.after, " = ")))
@@ -542,20 +344,20 @@ static bool find_parameter(const struct pl_lua_file *file, struct pl_bytes name,
         for (int i = 0; i < place; i++)
             if (!pl_source_take(&s, PL_TOKENS(" , ", "")))
                 return false;
-        *out = (struct uses){ file, s, s.token, s.depth };
+        *out = (struct pl_uses){ file, s, s.token, s.depth };
     }
     return out->depth != 0;
 }
 
 /* It follows the record into the functions of its file, through at most `calls_left` calls. */
-static void check_record(struct checks *c, struct uses record, int calls_left)
+static void check_record(struct pl_checks *c, struct pl_uses record, int calls_left)
 {
     struct pl_source_scan scope = record.scan;
     struct pl_bytes callee;
-    struct uses inner;
+    struct pl_uses inner;
     int place;
 
-    while (next_use(&record)) {
+    while (pl_uses_next(&record)) {
         check_event(c, record.file, record.scan);
         if (calls_left == 0 || !pl_source_is_among(record.scan.before, " ( , ") ||
             !pl_source_is_among(record.scan.after, " , ) "))
@@ -579,13 +381,13 @@ static bool take_binding(struct pl_source_scan *s, struct pl_bytes records)
            !pl_source_is_among(s->after, " and or ");
 }
 
-static void check_records(struct checks *c, struct uses records)
+static void check_records(struct pl_checks *c, struct pl_uses records)
 {
     struct pl_source_scan loop = records.scan;
 
-    while (next_use(&records)) {
+    while (pl_uses_next(&records)) {
         struct pl_source_scan s = records.scan;
-        struct uses record = { .file = records.file };
+        struct pl_uses record = { .file = records.file };
 
         if (pl_source_take(&s, PL_TOKENS(" [ ")) && pl_source_scan_next(&s) &&
             pl_source_take(&s, PL_TOKENS(" ] ")))
@@ -602,9 +404,9 @@ static void check_records(struct checks *c, struct uses records)
     }
 }
 
-static void check_trigger(struct checks *c, const struct pl_trigger *trigger)
+static void check_trigger(struct pl_checks *c, const struct pl_trigger *trigger)
 {
-    struct uses uses;
+    struct pl_uses uses;
 
     push_member_field(c, "triggers", trigger->name, "filter");
     if (take_function(c, &uses))
@@ -634,7 +436,7 @@ static void skip_expression(struct pl_source_scan *s)
 }
 
 /* The copy's last changed field, or nothing if the scope also uses the copy as a whole. */
-static struct pl_bytes find_changed_field(struct uses u)
+static struct pl_bytes find_changed_field(struct pl_uses u)
 {
     struct pl_bytes field = pl_str("");
 
@@ -650,9 +452,9 @@ static struct pl_bytes find_changed_field(struct uses u)
 }
 
 /* Reads for the field's own new value do not count. */
-static bool may_read_change(struct uses u, struct pl_bytes field)
+static bool may_read_change(struct pl_uses u, struct pl_bytes field)
 {
-    while (next_use(&u)) {
+    while (pl_uses_next(&u)) {
         if (!pl_source_take(&u.scan, PL_TOKENS(" . ", "")))
             return true;
         if (!pl_bytes_equal(u.scan.token, field))
@@ -667,17 +469,17 @@ static bool may_read_change(struct uses u, struct pl_bytes field)
 #define LOST_CHANGES "the changes to the copy %.*s are not stored: return the copy"
 
 /* A hook that returns true stores `new`, and not the copy that it has changed. One that reads its changes may only test them. */
-static void check_copies(struct checks *c, struct uses item)
+static void check_copies(struct pl_checks *c, struct pl_uses item)
 {
     const struct pl_lua_file *file = item.file;
-    struct uses copy;
+    struct pl_uses copy;
     struct pl_bytes field;
     struct pl_reason text;
 
     for (struct pl_source_scan s = item.scan; pl_source_scan_next(&s) && s.depth >= item.depth;) {
         bool is_local = pl_source_is_among(s.before, " local ");
 
-        copy = (struct uses){ .scan = s, .variable = s.token, .depth = is_local ? s.depth : 1 };
+        copy = (struct pl_uses){ .scan = s, .variable = s.token, .depth = is_local ? s.depth : 1 };
         if (s.depth == 0 || !(is_local || pl_bytes_equal(s.token, item.variable)) ||
             pl_source_is_among(s.before, " . { , ") ||
             !pl_source_take(&copy.scan, PL_TOKENS(" = ", " perilune ", " . ", " copy ", " ( ", "", " ) ")) ||
@@ -686,7 +488,7 @@ static void check_copies(struct checks *c, struct uses item)
         pl_sandbox_charge(c->L, file->text.len - s.at);
         field = find_changed_field(copy);
         if (field.len > 0 && !may_read_change(copy, field)) {
-            report_token(c, file, s.token, LOST_CHANGES, NAME(s.token));
+            pl_checks_report_token(c, file, s.token, LOST_CHANGES, NAME(s.token));
         } else if (field.len > 0) {
             pl_reason_set(&text, 0, "%s:%u: " LOST_CHANGES, file->name,
                           (unsigned)pl_source_line_at(file->text, (size_t)(s.token.data - s.text.data)),
@@ -697,19 +499,19 @@ static void check_copies(struct checks *c, struct uses item)
 }
 
 /* Any function of the module's file may be a part of the hook. */
-static void check_copies_of_new(struct checks *c)
+static void check_copies_of_new(struct pl_checks *c)
 {
-    check_copies(c, (struct uses){ c->file, pl_source_scan_begin(c->file->text), pl_str("new"), 0 });
+    check_copies(c, (struct pl_uses){ c->file, pl_source_scan_begin(c->file->text), pl_str("new"), 0 });
 }
 
 /* The hook itself may have another name for `new`, or be in a required file. */
-static void check_copies_in_hook(struct checks *c)
+static void check_copies_in_hook(struct pl_checks *c)
 {
-    struct uses item;
+    struct pl_uses item;
 
     lua_pushvalue(c->L, c->definition);
-    descend(c->L, pl_str("before_write"));
-    if (!take_parameter(c, 1, &item))
+    pl_checks_descend(c->L, pl_str("before_write"));
+    if (!pl_checks_take_parameter(c, 1, &item))
         return;
     if (strcmp(item.file->name, c->file->name) != 0 || !pl_source_is_among(item.variable, " new "))
         check_copies(c, item);
@@ -737,7 +539,7 @@ static bool take_plain_assignment(struct pl_source_scan *s)
 }
 
 /* The definition has no before_write. That is a mistake if the file always defines one, and does nothing else with that name. */
-static void check_missing_hook(struct checks *c)
+static void check_missing_hook(struct pl_checks *c)
 {
     struct pl_bytes defined = pl_str("");
     int blocks = 0;
@@ -757,7 +559,7 @@ static void check_missing_hook(struct checks *c)
         }
     }
     if (defined.len > 0)
-        report_token(
+        pl_checks_report_token(
             c, c->file, defined,
             "before_write is not in the table that the file returns: add before_write = before_write "
             "to it, or check the name of its function");
@@ -771,7 +573,7 @@ static bool is_other_key_than_number(const struct pl_key_attribute *key, struct 
 }
 
 /* Declaring the attribute as a number allows any name. */
-static void check_ttl(struct checks *c)
+static void check_ttl(struct pl_checks *c)
 {
     struct pl_bytes ttl = c->table->ttl_attribute;
     const struct pl_declared_type *declared = pl_declared_types_find(c->table->attributes, ttl);
@@ -794,7 +596,7 @@ static void check_ttl(struct checks *c)
 /* ---- the text --------------------------------------------------------------------------------------- */
 
 /* Lua keeps only the last of two equal fields. The stack has the fields of each open constructor outside of functions. */
-static void check_repeated_fields(struct checks *c)
+static void check_repeated_fields(struct pl_checks *c)
 {
     lua_State *L = c->L;
     int top = lua_gettop(L);
@@ -811,7 +613,7 @@ static void check_repeated_fields(struct checks *c)
             lua_pushlstring(L, s.token.data, s.token.len);
             lua_pushvalue(L, -1);
             if (lua_rawget(L, -3) != LUA_TNIL)
-                report_token(
+                pl_checks_report_token(
                     c, c->file, s.token,
                     "the field %.*s is given twice, and only the last one counts: remove or rename one",
                     NAME(s.token));
@@ -838,7 +640,7 @@ static bool add_name(lua_State *L, struct pl_bytes name)
 }
 
 /* Outside of functions, a variable whose name has not occurred before is nil. Other tables than a definition's may probe for one. */
-static void check_undefined_variables(struct checks *c)
+static void check_undefined_variables(struct pl_checks *c)
 {
     int open = 0, field_at = 0; /* the constructor whose present field is one of a definition; 0: none */
 
@@ -857,133 +659,12 @@ static void check_undefined_variables(struct checks *c)
                 field_at = open;
         } else if (add_name(c->L, s.token) && is_inside && field_at != 0 &&
                    pl_source_is_among(s.before, " = { , ") && pl_source_is_among(s.after, " , ; } ")) {
-            report_token(c, c->file, s.token,
-                         "the variable %.*s is nil here: define it above, or put it in quotes",
-                         NAME(s.token));
+            pl_checks_report_token(c, c->file, s.token,
+                                   "the variable %.*s is nil here: define it above, or put it in quotes",
+                                   NAME(s.token));
         }
     }
     lua_pop(c->L, 1);
-}
-
-#define ARITHMETIC " + - * / // % "
-
-static bool is_numeral(struct pl_bytes token)
-{
-    return token.len > 0 && token.data[0] >= '0' && token.data[0] <= '9';
-}
-
-static void report_numeral(struct checks *c, struct pl_bytes numeral)
-{
-    report_token(c, c->file, numeral, "a decimal never equals a plain number: write perilune.decimal(%.*s)",
-                 NAME(numeral));
-}
-
-static bool continues_operand(const struct pl_source_scan *s)
-{
-    struct pl_bytes text;
-
-    return pl_source_is_among(s->after, " ( [ . : ") || pl_source_is_among(s->token, " . : ") ||
-           pl_source_unquote(s->after, &text);
-}
-
-/* Advance over one operand of arithmetic, such as `-bill.Lines[i]` or `f(x)`. */
-static void skip_operand(struct pl_source_scan *s)
-{
-    pl_source_take(s, PL_TOKENS(" - # "));
-    if (pl_source_is_word(s->after))
-        pl_source_scan_next(s);
-    for (int open = 0; (open > 0 || continues_operand(s)) && pl_source_scan_next(s);)
-        open += pl_source_is_among(s->token, " ( [ ") - pl_source_is_among(s->token, " ) ] ");
-}
-
-/* Advance over an expression. True if it is only arithmetic, and an operand is `variable`, or without one perilune.decimal(...). */
-static bool take_decimal(struct pl_source_scan *s, struct pl_bytes variable)
-{
-    bool is_decimal = false;
-
-    do {
-        struct pl_source_scan whole = *s;
-        bool begins = variable.len > 0
-                          ? pl_source_scan_next(&whole) && pl_bytes_equal(whole.token, variable)
-                          : pl_source_take(&whole, PL_TOKENS(" perilune ", " . ", " decimal number "));
-
-        if (begins && variable.len == 0)
-            pl_source_skip_arguments(&whole);
-        skip_operand(s);
-        is_decimal |= begins && whole.token.data == s->token.data;
-    } while (pl_source_take(s, PL_TOKENS(ARITHMETIC)));
-    return is_decimal;
-}
-
-static bool ends_expression(struct pl_bytes token)
-{
-    return pl_source_is_among(token, " ; ") ||
-           (pl_source_is_word(token) && !pl_source_is_among(token, " and or "));
-}
-
-/* The scan stands at the variable. True if the name then means something that is not calculated from it. */
-static bool gets_other_value(struct pl_source_scan s, struct pl_bytes variable)
-{
-    if (pl_source_is_among(s.before, " local for ") || pl_source_is_among(s.after, " in "))
-        return true;
-    if (!pl_source_is_among(s.before, " { , ") && pl_source_take(&s, PL_TOKENS(" = ")))
-        return !take_decimal(&s, variable) || !ends_expression(s.after);
-    if (pl_source_is_among(s.before, " , "))
-        return pl_source_is_among(s.after, " = ");
-    return !pl_source_is_among(s.before, " =" ARITHMETIC) && pl_source_take(&s, PL_TOKENS(" , ", "", " = "));
-}
-
-static void follow_decimal(struct checks *c, struct uses u, int steps_left);
-
-/* Check the expression that follows the scan's token. `variable` is as for take_decimal(). */
-static void check_decimal_at(struct checks *c, struct pl_source_scan s, struct pl_bytes variable,
-                             int steps_left)
-{
-    struct pl_source_scan value = s;
-
-    if (s.depth > 0 && steps_left > 0 && pl_source_is_name(s.token) && !pl_bytes_equal(s.token, variable) &&
-        !pl_source_is_among(s.before, " . { , ") && pl_source_take(&value, PL_TOKENS(" = ")) &&
-        take_decimal(&value, variable) && ends_expression(value.after))
-        follow_decimal(c, (struct uses){ c->file, value, s.token, s.depth }, steps_left - 1);
-    if (!pl_source_is_among(s.token, " if elseif while until return and or ( , = "))
-        return;
-    value = s;
-    if (take_decimal(&value, variable) && pl_source_take(&value, PL_TOKENS(" == ~= ")) &&
-        pl_source_scan_next(&value) && is_numeral(value.token) &&
-        !pl_source_is_among(value.after, ARITHMETIC))
-        report_numeral(c, value.token);
-    value = s;
-    if (is_numeral(s.after) && pl_source_scan_next(&value) && pl_source_take(&value, PL_TOKENS(" == ~= ")) &&
-        take_decimal(&value, variable))
-        report_numeral(c, s.after);
-}
-
-/* It follows the variable to the end of its branch, and through at most `steps_left` further variables. */
-static void follow_decimal(struct checks *c, struct uses u, int steps_left)
-{
-    struct pl_source_scan *s = &u.scan;
-    size_t began = s->at;
-
-    while (pl_source_scan_next(s) && s->depth >= u.depth &&
-           !(s->depth == u.depth && pl_source_is_among(s->token, " else elseif ")) &&
-           !(pl_source_is_among(s->token, " function ") && has_parameter(*s, u.variable)) &&
-           !(pl_bytes_equal(s->token, u.variable) && !pl_source_is_among(s->before, " . : ") &&
-             gets_other_value(*s, u.variable)))
-        check_decimal_at(c, *s, u.variable, steps_left);
-    pl_sandbox_charge(c->L, s->at - began);
-}
-
-/* Lua calls no metamethod when it compares a userdata with a number, so this mistake cannot be noticed at run time. */
-static void check_decimals(struct checks *c)
-{
-    enum { FOLLOWED_VARIABLES = 3 };
-    struct pl_bytes text = c->file->text;
-
-    if (text.len == 0 || (memmem(text.data, text.len, "decimal", strlen("decimal")) == NULL &&
-                          memmem(text.data, text.len, ".number", strlen(".number")) == NULL))
-        return;
-    for (struct pl_source_scan s = pl_source_scan_begin(text); pl_source_scan_next(&s);)
-        check_decimal_at(c, s, pl_str(""), FOLLOWED_VARIABLES);
 }
 
 #define CALL_OF_ITERATOR " db tx ", " : ", " query scan "
@@ -995,35 +676,35 @@ static bool is_iterator_called(struct pl_source_scan s)
     return pl_source_is_among(s.after, " ( ");
 }
 
-static void check_loops(struct checks *c)
+static void check_loops(struct pl_checks *c)
 {
     for (struct pl_source_scan s = pl_source_scan_begin(c->file->text); pl_source_scan_next(&s);)
         if ((pl_source_is_among(s.token, " for ") &&
              pl_source_take(&s, PL_TOKENS("", " , ", "", " in ", CALL_OF_ITERATOR))) ||
             (pl_source_is_among(s.token, " ipairs pairs ") &&
              pl_source_take(&s, PL_TOKENS(" ( ", CALL_OF_ITERATOR)) && !is_iterator_called(s)))
-            report_token(c, c->file, s.token,
-                         "a %.*s is an iterator that gives only items: write for item in db:query(...) do",
-                         NAME(s.token));
+            pl_checks_report_token(
+                c, c->file, s.token,
+                "a %.*s is an iterator that gives only items: write for item in db:query(...) do",
+                NAME(s.token));
 }
 
 void pl_load_checks_run(lua_State *L, const struct pl_lua_file *file, const struct pl_module *module,
                         struct pl_findings *findings)
 {
     const struct pl_table *table = module->table;
-    struct checks c = { L, file, table, findings, lua_gettop(L), file->text_hash };
+    struct pl_checks c = { L, file, table, findings, lua_gettop(L), file->text_hash };
 
     luaL_checkstack(L, 10, NULL);
     check_repeated_fields(&c);
     check_loops(&c);
-    check_decimals(&c);
+    pl_check_decimals(&c);
     if (pl_sandbox_of(L) != NULL)
         check_undefined_variables(&c);
     if (table != NULL && table->has_before_write)
         check_copies_of_new(&c);
     c.hash = file->code_hash; /* the definition may come from required files */
-    for (size_t i = 0; i < sizeof signatures / sizeof signatures[0]; i++)
-        check_functions(&c, &signatures[i]);
+    pl_check_functions(&c);
     if (table == NULL)
         return;
     if (table->has_before_write)
