@@ -15,14 +15,14 @@ jobs:
     steps:
       - name: Install what a checkout needs
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2 # with which ./dev fetches the compiler, CMake and Node.js
+      - uses: mamba-org/setup-micromamba@v3 # with which ./dev fetches the compiler, CMake and Node.js
       - run: ./dev package
       - name: Check that the tag names this version
         run: test "$(build/packaged/perilune version)" = "perilune ${GITHUB_REF_NAME#v}"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           if-no-files-found: error
@@ -43,7 +43,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
           path: packages

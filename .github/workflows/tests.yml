@@ -15,11 +15,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests of compatibility take the newest release from the history
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - name: Prepare for a Debian root
         run: |
           sudo apt-get update -qq
@@ -33,7 +33,7 @@ jobs:
       - name: Long tier
         if: github.event_name == 'schedule'
         run: sudo env PATH="$PATH" PL_STRICT=1 CI=true .ci/bare-debian './dev test --long'
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: logs
