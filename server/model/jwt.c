@@ -6,9 +6,12 @@
 #include "model/json/foreign.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 enum part { HEADER, CLAIMS, SIGNATURE, PART_COUNT };
 enum { LEEWAY_S = 60 };
+
+#define OF_EVENT "the token reports an event, such as a logout"
 
 /* False unless it has exactly three parts. */
 static bool split(struct pl_bytes jwt, struct pl_bytes parts[PART_COUNT])
@@ -92,6 +95,15 @@ static bool names_audience(struct pl_value claim, struct pl_bytes audience)
     return pl_bytes_equal(text_of(claim), audience);
 }
 
+/* A media type, whose "application/" may be left out. */
+static bool has_type(struct pl_item header, const char *subtype)
+{
+    struct pl_bytes type = text_of(find(header, "typ"));
+    size_t len = strlen(subtype);
+
+    return type.len >= len && strncasecmp(type.data + type.len - len, subtype, len) == 0;
+}
+
 /* These two return a problem, or NULL. */
 static const char *check_header(struct pl_item header, struct pl_signed_text *out)
 {
@@ -101,6 +113,8 @@ static const char *check_header(struct pl_item header, struct pl_signed_text *ou
     out->key_id = text_of(key_id);
     if (out->algorithm == PL_JWK_NONE)
         return "the token is not signed with RS256, ES256 or EdDSA";
+    if (has_type(header, "logout+jwt") || has_type(header, "secevent+jwt"))
+        return OF_EVENT;
     if (find(header, "crit").type != 0)
         return "the token needs an extension";
     return key_id.type == 0 || key_id.type == PL_TYPE_S ? NULL : "the token's kid is no string";
@@ -115,6 +129,8 @@ static const char *check_claims(struct pl_item claims, const struct pl_provider 
         return "the token is from another issuer";
     if (!names_audience(find(claims, "aud"), provider->audience))
         return "the token is for another audience";
+    if (find(claims, "events").type == PL_TYPE_M)
+        return OF_EVENT;
     if (subject.len == 0 || provider->issuer.len + 1 + subject.len > PL_CALLER_ID_BYTES_MAX)
         return "the token has no usable sub";
     if (expires.type != PL_TYPE_N || (not_before.type != 0 && not_before.type != PL_TYPE_N))

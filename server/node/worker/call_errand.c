@@ -19,16 +19,23 @@ static void answered(struct pl_errand_job *job)
     pl_attachment_return(call, call);
 }
 
-/* An unknown name must meet the same limits as a known one, or they would tell which names exist. The other arguments stand for it. */
+/*
+ * An unknown name should meet the same limits as a known one, or they would tell which names exist. The other arguments stand for
+ * it. The name may equal the password, so only one such value is left out.
+ */
 static uint64_t account_of(const struct pl_operation *call, const struct pl_errand *errand)
 {
     struct pl_bytes rest = call->asked.item.bytes, name;
     uint64_t hash = pl_key_hash(errand->stored_hash);
+    bool has_met_password = false;
     struct pl_value value;
 
-    while (errand->stored_hash.len == 0 && pl_attribute_take(&rest, &name, &value))
-        if (!pl_bytes_equal(value.payload, errand->password))
+    while (errand->stored_hash.len == 0 && pl_attribute_take(&rest, &name, &value)) {
+        if (!has_met_password && pl_bytes_equal(value.payload, errand->password))
+            has_met_password = true;
+        else
             hash = XXH3_64bits_withSeed(value.whole.data, value.whole.len, hash);
+    }
     return hash;
 }
 

@@ -35,6 +35,8 @@ local BAD = {
   ["another algorithm"] = { key = "rsa1", header = { alg = "ES256" } },
   ["another key"] = { key = "ec2", header = { kid = "ec1" } },
   ["a short key"] = { key = "weak1" },
+  logout = { header = { typ = "application/Logout+JWT" } },
+  event = { claims = claims { events = { ["http://schemas.openid.net/event/backchannel-logout"] = {} } } },
   critical = { header = { crit = { "exp" } } },
 }
 

@@ -170,6 +170,7 @@ describe("a public call #direct", function()
     for _, name in ipairs { "ann", "nobody" } do
       assert.are.equal("ERR WriteRejectedException", try(name, "wrong", "2001:db8::1"))
       assert.are.equal("ERR RequestLimitExceeded", try(name, "right", "2001:db8::2"))
+      assert.are.equal("ERR RequestLimitExceeded", try(name, name, "2001:db8::2"))
     end
     for _ = 1, 2 do assert.are.equal("OK ", try("ann", "right", "2001:db8:0:1::1")) end
   end)
