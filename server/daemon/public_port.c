@@ -2,6 +2,7 @@
 #include "daemon/public_port.h"
 
 #include "daemon/gateway/files.h"
+#include "daemon/membership/module_watch.h"
 
 static int check_folder(const struct pl_config *config, struct pl_reason *why)
 {
@@ -87,8 +88,18 @@ void pl_public_port_reload(const struct pl_public_port *port, const struct pl_lo
         pl_log(logger, PL_LOG_ERROR, "kept the gateway's old files", "%s", pl_reason_text(&why, rc));
 }
 
-void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *config, struct pl_node *node,
-                         const struct pl_logger *logger)
+/* While no leader is known, the old hash stays. */
+static void note_modules(struct pl_public_port *port, struct pl_cluster *cluster)
+{
+    struct pl_roster roster;
+
+    pl_cluster_roster(cluster, &roster);
+    if (pl_module_watch_running_hash(&roster) != 0)
+        port->modules_hash = pl_module_watch_running_hash(&roster);
+}
+
+void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *config,
+                         struct pl_cluster *cluster, const struct pl_logger *logger)
 {
     struct pl_public_port before = *port;
 
@@ -96,8 +107,8 @@ void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *co
         return;
     if (config->server.watches_scripts)
         port->files_stamp = pl_public_files_stamp(config->server.gateway_files);
-    if (config->cluster.peer.host[0] != '\0')
-        port->modules_hash = pl_node_standing(node).modules_hash;
+    if (cluster != NULL)
+        note_modules(port, cluster);
     if (port->files_stamp != before.files_stamp || port->modules_hash != before.modules_hash)
         pl_public_port_reload(port, logger);
 }

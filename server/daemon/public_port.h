@@ -23,7 +23,7 @@ void pl_public_port_follow_reloads(const struct pl_public_port *port, struct pl_
 void pl_public_port_reload(const struct pl_public_port *port, const struct pl_logger *logger);
 
 /** Call this a few times a second. It reads the files again if --watch sees a change, or another node has brought new modules. */
-void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *config, struct pl_node *node,
-                         const struct pl_logger *logger);
+void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *config,
+                         struct pl_cluster *cluster, const struct pl_logger *logger);
 
 #endif

@@ -593,7 +593,7 @@ static void watched(uv_timer_t *timer)
         reload_certificate(server);
     if (pl_file_watch_poll(&server->front.keys_watch, uv_now(&server->uv)))
         reload_keys(server);
-    pl_public_port_tick(&server->front.public_port, server->config, server->node, &server->logger);
+    pl_public_port_tick(&server->front.public_port, server->config, server->cluster, &server->logger);
     pl_heap_tick(&server->heap, PL_FRONTEND_TICK_MS);
     look_after_cluster(server);
     look_after_replica(server);

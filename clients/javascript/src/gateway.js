@@ -183,7 +183,7 @@ class Socket {
     this.#end(
       this.#isConnected
         ? `the socket was closed with ${code}`
-        : "the socket does not open",
+        : "the socket does not open: is this the port of --gateway, and does it allow this page?",
     );
   }
 

@@ -63,15 +63,14 @@ static void send_hashes(const struct pl_module_watch *watch, const struct pl_ros
             continue;
         if (watch->poller != NULL && to->node == roster->standing.leader)
             (void)pl_peers_post(peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(files, sizeof files));
-        if (roster->standing.leads && has_reported(roster, to))
+        if (roster->standing.leads)
             (void)pl_peers_post(peers, to->node, PL_FRAME_ROLL_CALL, 0, pl_bytes(modules, sizeof modules));
     }
 }
 
 /* ---- deciding ----------------------------------------------------------------------------------------- */
 
-/* 0: not known. */
-static uint64_t running_hash(const struct pl_roster *roster)
+uint64_t pl_module_watch_running_hash(const struct pl_roster *roster)
 {
     const struct pl_roster_node *leader = pl_roster_find(roster, roster->standing.leader);
 
@@ -107,7 +106,7 @@ static bool all_agree(const struct pl_module_watch *watch, const struct pl_roste
 
 void pl_module_watch_compare(struct pl_module_watch *watch, const struct pl_roster *roster)
 {
-    uint64_t running = running_hash(roster);
+    uint64_t running = pl_module_watch_running_hash(roster);
     bool differs = running != watch->own.hash, goes_back = false;
 
     /* An empty folder, as the package installs it, says nothing about what should run. */

@@ -11,7 +11,7 @@
  * Compares the files of --scripts with the modules that the cluster runs. New files reach the nodes at different times, so with
  * --watch the leader of group 0 reloads only when all members that are up have the same ones.
  *
- * A node with --scripts reports to the leader twice a second, and the leader answers. Both are frames of roll_call.h, which older
+ * A node with --scripts reports to the leader twice a second, and the leader tells all nodes its own hash. Both are frames of roll_call.h, which older
  * releases ignore. So such a node, like one without --scripts, never agrees.
  *
  *     MODULE_FILES   hash of the files u64, is_superseded u8 (struct pl_module_files)
@@ -42,6 +42,9 @@ void pl_module_watch_hear(struct pl_roster_node *from, struct pl_bytes payload, 
 /** Take new files, call pl_module_watch_compare(), and send the frames that are due. */
 void pl_module_watch_tick(struct pl_module_watch *watch, const struct pl_cluster_options *options,
                           const struct pl_roster *roster, struct pl_node *node, struct pl_peers *peers);
+
+/** Of the modules that the cluster runs, also at a node without a replica. 0: not known. */
+uint64_t pl_module_watch_running_hash(const struct pl_roster *roster);
 
 /** Update `differs`, and decide whether and when to reload. */
 void pl_module_watch_compare(struct pl_module_watch *watch, const struct pl_roster *roster);

@@ -3,12 +3,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { describe, it } from "node:test";
+import { openLine } from "../lib/line.js";
 import { folderWith } from "../lib/local.js";
-import { BINARY } from "../lib/server.js";
+import { BINARY, startSpare } from "../lib/server.js";
 import { askNode, eventually } from "../lib/wait.js";
-import { dial, exchange, metric, startGateway, web } from "./stage.js";
+import { dial, exchange, GATEWAY_FLAGS, metric, startGateway, web, withGateway } from "./stage.js";
 
 describe("the gateway's files", () => {
   it("are only those that are inside the folder, and not hidden", async (t) => {
@@ -59,6 +60,19 @@ describe("the gateway's files", () => {
     truncateSync(`${folder}/a`, 65 << 20);
     await assert.rejects(askNode(server, "RELOAD"), /may have 64 MB together/);
     assert.equal(await shown(server), "2");
+  });
+
+  it("follow new modules at every node of a ring, also at one without data", async (t) => {
+    const folder = folderWith({ a: "1" }), scripts = folderWith({ "a.lua": 'return { table = "Things", partition_key = "Id:S" }\n' });
+    const ring = await startSpare([...GATEWAY_FLAGS, "--scripts", scripts, "--gateway-files", folder]);
+    t.after(() => ring.stop());
+    for (const version of ["2", "3"]) {
+      writeFileSync(`${folder}/a`, version);
+      appendFileSync(`${scripts}/a.lua`, `-- ${version}\n`);
+      const line = await openLine(ring.nodes[0].line);
+      assert.match(await line.ask("RELOAD").finally(() => line.close()), /^OK/);
+      for (const node of ring.nodes) await eventually(async () => (await web(withGateway(node), "/a")).body === version);
+    }
   });
 
   it("must not include the data, the modules or a secret", () => {
