@@ -242,7 +242,8 @@ describe("./dev serve", function()
 
   it("stops at once and names what is missing, if its tools are old and it cannot fetch others", function()
     local said, code = server.execute(([[cd %s && echo 'echo gcc 12.2.0' >tools/gcc &&
-      echo 'echo 3.25.1' >tools/cmake && chmod +x tools/gcc && PATH=$PWD/tools:/usr/bin:/bin ./dev serve]]):format(folder))
+      echo 'echo 3.25.1' >tools/cmake && chmod +x tools/gcc && PATH=$PWD/tools:/usr/bin:/bin ./dev serve]])
+      :format(folder))
     assert.matches("^dev: this needs GCC 16 and CMake 4.4 or newer%. [^\n]* micromamba[^\n]*\n$", said)
     assert.are.equal(1, code)
   end)
