@@ -9,6 +9,7 @@ import { attribute, mapValues, toTyped } from "./values.js";
 // An expression has at most 300 operators and 4,096 bytes.
 export const TERMS_MAX = 100;
 
+/** The API has no text search. @type {Record<string, string>} */
 const OPERATIONS = { SCAN: "scan", QUERY: "query", GET: "getItem", PUT: "putItem", UPDATE: "updateItem", DEL: "deleteItem" };
 
 /** @param {string} name in camel case @param {string} separator */

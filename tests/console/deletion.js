@@ -22,6 +22,7 @@ suite("deleting through an index", () => {
     it(`deletes each of ${selects ? "the selected" : "all"} items of a computed index once${filter && ", if it meets the filter"}`, async () => {
       const { page, server } = at, put = Array.from({ length: 3 + closed }, (_, No) => ({ No, Status: No < 3 ? "open" : "closed" }));
       await run(server, `BATCH WRITE ${JSON.stringify({ Tickets: { put } })}`);
+      await visit(page, "#/tables");
       await visit(page, `#/items/Tickets?index=ByWord&${filter}`);
       const rows = put.length * 2;
       await page.getByText(new RegExp(`^${rows} items`)).waitFor();
