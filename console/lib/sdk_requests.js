@@ -35,7 +35,8 @@ function inputOf(request) {
     TableName: table, IndexName: index, [verb === "PUT" ? "Item" : "Key"]: typed(subject), UpdateExpression: update,
     KeyConditionExpression: where, FilterExpression: filter, ConditionExpression: condition,
     ExpressionAttributeNames: names, ExpressionAttributeValues: typed(values),
-    Limit: limit, ScanIndexForward: descending ? false : undefined, ExclusiveStartKey: typed(after), ConsistentRead: consistent || undefined,
+    Limit: limit, ScanIndexForward: descending ? false : undefined, ExclusiveStartKey: typed(typeof after === "string" ? undefined : after),
+    ConsistentRead: consistent || undefined,
   }).filter(([, value]) => value !== undefined && value !== "");
 }
 
