@@ -637,6 +637,7 @@ function database:tail(table, options) end
 ---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): (perilune.item|perilune.item[])?
 ---@field from? string[]                   the attributes that a project function sees beside the keys
 ---@field unique? boolean                  no two items share its key; a global one with a function needs `version`
+---@field ranked? boolean                  a local index on a number counts any range without reading its entries
 ---@field version? integer                 with a project function: the index is rebuilt only when this changes
 ---@field throughput? { read: integer, write: integer }
 ---@field vector? string                   makes it a vector index of this attribute

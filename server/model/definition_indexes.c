@@ -246,6 +246,24 @@ static int take_inputs(const struct pl_definition_reader *l, const struct pl_def
     return take_names(l, &at, json, &index->inputs, &index->input_count);
 }
 
+static int take_ranked(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                       const cJSON *object, struct pl_index *index)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "ranked" };
+    int rc = pl_definition_take_bool(l, &at, pl_json_get(object, "ranked"), &index->is_ranked);
+
+    if (rc != 0 || !index->is_ranked)
+        return rc;
+    if (index->global)
+        return pl_definition_wrong(l, &at, "only a local index can be ranked: leave out its partition_key");
+    if (index->projection == PL_PROJECT_FUNCTION)
+        return pl_definition_wrong(l, &at, "an index with a `project` function cannot be ranked");
+    if (index->keys.sort[0].type != PL_TYPE_N)
+        return pl_definition_wrong(l, &at,
+                                   "a ranked index needs a number as its sort key, such as \"Points:N\"");
+    return 0;
+}
+
 static int take_unique(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
                        const cJSON *object, struct pl_index *index)
 {
@@ -558,8 +576,8 @@ static int take_text_indexes(const struct pl_definition_reader *l, const struct 
 static int take_index(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                       const cJSON *json, struct pl_index *index)
 {
-    static const char *const known[] = { "partition_key", "sort_key", "project", "throughput",
-                                         "version",       "unique",   "from",    NULL };
+    static const char *const known[] = { "partition_key", "sort_key", "project", "throughput", "version",
+                                         "unique",        "ranked",   "from",    NULL };
     static const char *const known_of_vectors[] = { "vector",  "dimensions", "distance", "partition_key",
                                                     "filters", "project",    NULL };
     /* An index that lacks only "vector" is told so, and not that its other fields are unknown. */
@@ -584,6 +602,8 @@ static int take_index(const struct pl_definition_reader *l, const struct pl_defi
         rc = take_inputs(l, at, json, index);
     if (rc == 0)
         rc = take_unique(l, at, json, index);
+    if (rc == 0)
+        rc = take_ranked(l, at, json, index);
     return rc != 0 ? rc : take_version(l, at, json, index);
 }
 

@@ -71,6 +71,7 @@ enum pl_key_kind {
     /* the additions that a trigger has stored for a record, under the trigger's id */
     PL_KIND_ADDITION_MARK = 45,
     PL_KIND_CLAIM = 46, /* who has a value of a unique global index, under the index's id */
+    PL_KIND_RANK = 47,  /* how many entries of a ranked index begin with some digits, under the index's id */
 };
 
 struct pl_key {

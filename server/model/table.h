@@ -91,6 +91,7 @@ struct pl_index {
     bool global;
     bool is_unique;  /* a local one with `unique`: see engine/execute/unique.h */
     bool has_claims; /* a global one with `unique`: see engine/execute/claims.h */
+    bool is_ranked;  /* see engine/records/rank.h */
     /* Only before PL_FEATURE_RELEASE_8: they have stopped its backfill or rebuild, until the table is altered or reloaded. */
     bool has_duplicates;
     enum pl_fill_mode fill_mode; /* PL_FILL_SKIPS once it is active */

@@ -119,6 +119,7 @@ static void add_indexes(cJSON *to, const struct pl_table *table)
             add_key_attributes(json, "partition_key", index->keys.partition, index->keys.partition_count);
         add_key_attributes(json, "sort_key", index->keys.sort, index->keys.sort_count);
         pl_json_add_if_true(json, "unique", index->is_unique || index->has_claims);
+        pl_json_add_if_true(json, "ranked", index->is_ranked);
         add_projection(json, index);
         if (index->input_count > 0)
             add_names(pl_json_add_array(json, "from"), index->inputs, index->input_count);

@@ -11,6 +11,7 @@ static uint32_t properties_of_index(const struct pl_index *index)
     found |= index->projection == PL_PROJECT_FUNCTION ? PL_TABLE_HAS_COMPUTED_INDEX : 0;
     found |= index->is_unique ? PL_TABLE_HAS_UNIQUE_INDEX : 0;
     found |= index->has_claims ? PL_TABLE_HAS_CLAIMS : 0;
+    found |= index->is_ranked ? PL_TABLE_HAS_RANKED_INDEX : 0;
     return found;
 }
 

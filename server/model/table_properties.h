@@ -28,6 +28,7 @@ enum pl_table_property {
     PL_TABLE_HAS_COMPUTED_INDEX = 1 << 14,
     PL_TABLE_HAS_UNIQUE_INDEX = 1 << 15, /* a local one */
     PL_TABLE_HAS_CLAIMS = 1 << 16,       /* of a unique global index */
+    PL_TABLE_HAS_RANKED_INDEX = 1 << 17,
 
     PL_TABLE_PROPERTIES_CACHED = 1 << 30, /* no property: it keeps the cache of a plain table from being 0 */
 };

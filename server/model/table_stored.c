@@ -44,7 +44,8 @@
  * With PL_FEATURE_DEFINITIONS_2, a unique local index has the kind 3, and ends with has_duplicates u8. The names of an index with a
  * function are its inputs. The highest bit of a trigger's `parallel` means is_unordered.
  *
- * With PL_FEATURE_RELEASE_8, the `state` of a computed index that is being filled is 1 + its fill_mode.
+ * With PL_FEATURE_RELEASE_8, the `state` of a computed index that is being filled is 1 + its fill_mode. The kind of a ranked
+ * index has 8 more.
  *
  * Text indexes (PL_FEATURE_RELEASE_7) come after all other indexes, and have no builds. Each has the kind 4, and ends with:
  * count u8 ▸ for each attribute: name ▸ weight u8; then language, which may be empty ▸ count u8 ▸ for each filter: type u8 ▸ name.
@@ -76,7 +77,7 @@ enum {
 };
 enum { PROTECTED = 1, HOLDS_SESSIONS = 2 };
 enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
-enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX, UNIQUE_GLOBAL_INDEX };
+enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX, UNIQUE_GLOBAL_INDEX, RANKED = 8 };
 #define UNORDERED (UINT32_C(1) << 31)
 #define OMITTED   (UINT32_C(1) << 30) /* it needs PL_FEATURE_RELEASE_7 */
 
@@ -95,17 +96,17 @@ static bool uses_recovery(const struct pl_table *table)
            table->backup.kind != PL_BACKUP_NONE;
 }
 
-static bool has_fill_mode(const struct pl_table *table)
+static bool has_index_of_release_8(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].fill_mode != PL_FILL_SKIPS)
+        if (table->indexes[i].fill_mode != PL_FILL_SKIPS || table->indexes[i].is_ranked)
             return true;
     return false;
 }
 
 pl_feature_set pl_table_features(const struct pl_table *table)
 {
-    return (has_fill_mode(table) ? PL_FEATURE_RELEASE_8 : 0) |
+    return (has_index_of_release_8(table) ? PL_FEATURE_RELEASE_8 : 0) |
            (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
            (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
@@ -207,14 +208,16 @@ static void put_text_index(struct pl_buf *out, const struct pl_text_index *text)
 
 static void put_index(struct pl_buf *out, const struct pl_index *index)
 {
+    uint8_t kind = index->vector != NULL ? VECTOR_INDEX
+                   : index->text != NULL ? TEXT_INDEX
+                   : index->has_claims   ? UNIQUE_GLOBAL_INDEX
+                   : index->global       ? GLOBAL_INDEX
+                   : index->is_unique    ? UNIQUE_INDEX
+                                         : LOCAL_INDEX;
+
     put_text(out, index->name);
     put_u32(out, index->id);
-    pl_buf_append_byte(out, index->vector != NULL ? VECTOR_INDEX
-                            : index->text != NULL ? TEXT_INDEX
-                            : index->has_claims   ? UNIQUE_GLOBAL_INDEX
-                            : index->global       ? GLOBAL_INDEX
-                            : index->is_unique    ? UNIQUE_INDEX
-                                                  : LOCAL_INDEX);
+    pl_buf_append_byte(out, index->is_ranked ? RANKED + kind : kind);
     pl_buf_append_byte(out, index->state == PL_INDEX_ACTIVE ? 0 : (uint8_t)(1 + index->fill_mode));
     put_keys(out, &index->keys);
     pl_buf_append_byte(out, (uint8_t)index->projection);
@@ -602,7 +605,9 @@ static void take_index(struct decoder *d, struct pl_index *index)
 
     index->name = take_name(d);
     index->id = take_u32(d);
-    kind = take_u8(d, UNIQUE_GLOBAL_INDEX);
+    kind = take_u8(d, RANKED + UNIQUE_INDEX);
+    index->is_ranked = kind >= RANKED;
+    kind %= RANKED;
     index->is_unique = kind == UNIQUE_INDEX;
     index->has_claims = kind == UNIQUE_GLOBAL_INDEX;
     index->global = kind == GLOBAL_INDEX || index->has_claims;
@@ -616,6 +621,11 @@ static void take_index(struct decoder *d, struct pl_index *index)
     else
         index->names = take_texts(d, &index->name_count);
     if (index->fill_mode != PL_FILL_SKIPS && index->projection != PL_PROJECT_FUNCTION)
+        fail(d, PL_ECORRUPT);
+    if (kind > UNIQUE_GLOBAL_INDEX ||
+        (index->is_ranked &&
+         ((kind != LOCAL_INDEX && kind != UNIQUE_INDEX) || index->projection == PL_PROJECT_FUNCTION ||
+          index->keys.sort_count != 1 || index->keys.sort[0].type != PL_TYPE_N)))
         fail(d, PL_ECORRUPT);
     index->throughput = take_throughput(d);
     if (kind == VECTOR_INDEX)

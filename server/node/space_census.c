@@ -109,7 +109,7 @@ static uint8_t kind_of(uint64_t span)
 static bool is_of_a_table(uint8_t kind)
 {
     return (kind >= PL_KIND_ITEM && kind <= PL_KIND_TRIGGER) || kind == PL_KIND_COLLECTION ||
-           (kind >= PL_KIND_VERSION && kind <= PL_KIND_CLAIM);
+           (kind >= PL_KIND_VERSION && kind <= PL_KIND_RANK);
 }
 
 static struct keyspace find_keyspace(const struct pl_space_census *census)

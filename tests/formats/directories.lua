@@ -1688,4 +1688,31 @@ return {
       say(('CALL confirm {"password":"tea"} PUBLIC "192.0.2.1" 0 "%s"'):format(sessions[1]))
     end,
   },
+  {
+    name = "ranks", format = 4, scripts = "index_lists", -- in the store, and in the journal
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Scores {"partition_key":"P:S","sort_key":"K:N","indexes":{"ByV":{"sort_key":"V:N","ranked":true},
+          "ByU":{"sort_key":"U:N","ranked":true,"unique":true}}}
+        PUT Scores {"P":"a","K":1,"V":-1.5,"U":1}
+        PUT Scores {"P":"a","K":2,"V":100,"U":2}
+        CHECK
+        PUT Scores {"P":"a","K":3,"V":100.25,"U":3}
+        PUT Scores {"P":"a","K":4,"V":0}
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, [[
+        DESCRIBE Scores
+        COUNT Scores/ByV WHERE P = "a" AND V <= 100
+        UPDATE Scores {"P":"a","K":1} ADD V 200
+        COUNT Scores/ByV WHERE P = "a" AND V > 100
+        COUNT Scores/ByU WHERE P = "a" AND U > 1
+        check
+      ]])
+    end,
+  },
 }

@@ -31,8 +31,8 @@ static const struct ring_schema_change changes[] = {
     { PL_OP_DROP, RING_SCRATCH_TABLE, "", NULL, false },
     { PL_OP_CREATE, RING_SCRATCH_TABLE,
       "{\"table\":\"Scratch\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\",\"ttl\":\"E\","
-      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"},"
-      "\"ByE\":{\"partition_key\":\"E:N\",\"project\":[\"V\"]}}}",
+      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\","
+      "\"ranked\":true},\"ByE\":{\"partition_key\":\"E:N\",\"project\":[\"V\"]}}}",
       "E", true, 2 },
 };
 

@@ -202,6 +202,8 @@ static bool same_entries(const struct pl_index *old, const struct pl_index *new)
         return same_vectors(old->vector, new->vector) && same_keys(&old->keys, &new->keys);
     if ((new->is_unique && !old->is_unique) || (new->has_claims && !old->has_claims))
         return false; /* its values were not counted */
+    if (new->is_ranked != old->is_ranked || (new->is_ranked && !new->is_unique && pl_index_is_refilling(old)))
+        return false; /* a refill takes its ranks from the counts of the unique values */
     return old->global == new->global && same_keys(&old->keys, &new->keys) && same_projection(old, new);
 }
 
@@ -474,11 +476,19 @@ static int carry_over_metadata(const struct pl_table *current, struct pl_table *
     return table->dynamodb.data != NULL ? 0 : PL_ENOMEM;
 }
 
+/* Ranks are discarded only with their id. And a refill cannot count them among entries that a function may have made. */
+static bool may_refill_ranks(const struct pl_index *old, const struct pl_index *index)
+{
+    if (old->is_ranked)
+        return index->is_ranked;
+    return !index->is_ranked || (old->projection != PL_PROJECT_FUNCTION && old->state == PL_INDEX_ACTIVE);
+}
+
 /* True if `index` can go on refusing duplicates with the counts of `old`. */
 static bool continues_rule(const struct pl_index *old, const struct pl_index *index)
 {
     return old != NULL && pl_index_has_all_counts(old) && index->is_unique &&
-           same_keys(&old->keys, &index->keys);
+           same_keys(&old->keys, &index->keys) && may_refill_ranks(old, index);
 }
 
 /* The index of the same name. A unique index with a new name takes over one with its keys that would be discarded. */

@@ -29,6 +29,7 @@ add_library(pl_engine_execute STATIC
   prepare_search.c
   prepare_transaction.c
   prepare_walk.c
+  ranked_index.c
   read.c
   read_set.c
   region_plan.c

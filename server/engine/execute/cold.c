@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/cold.h"
 
-#include "engine/execute/read.h"
+#include "engine/execute/ranked_index.h"
 #include "engine/records/stream.h"
 #include "engine/records/token.h"
 #include "model/record.h"
@@ -40,6 +40,8 @@ struct pl_bytes pl_cold_key(struct pl_operation *op, uint32_t partition_count)
         return pl_token_key(op->asked.token, op->plan.partition, &op->arena);
     if (pl_operation_has_token(op))
         return pl_token_key(op->asked.token, pl_token_partition(op, partition_count), &op->arena);
+    if (pl_ranked_answers(op))
+        return pl_ranked_cold_key(op, partition_count);
     if (!reads_stream(op))
         return op->plan.place.key;
     return pl_arena_copy(&op->arena,
@@ -48,7 +50,7 @@ struct pl_bytes pl_cold_key(struct pl_operation *op, uint32_t partition_count)
 
 bool pl_rehearsal_is_needed(const struct pl_operation *op)
 {
-    return op->name == PL_OP_QUERY || op->name == PL_OP_SCAN ||
+    return (op->name == PL_OP_QUERY && !pl_ranked_answers(op)) || op->name == PL_OP_SCAN ||
            (reads_stream(op) && op->asked.records.from != PL_RECORDS_OLDEST);
 }
 

@@ -5,6 +5,7 @@
 #include "engine/execute/computed_index.h"
 #include "engine/execute/index_vector.h"
 #include "engine/execute/prepare.h"
+#include "engine/execute/ranked_index.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
 #include "engine/records/claim.h"
@@ -423,6 +424,9 @@ static int update_plain(const struct pl_index_work *work, const struct pl_index 
         local->before += old.item.size_bytes;
     if (has == 0 && pl_index_is_local(index))
         local->after += new.item.size_bytes;
+    if (index->is_ranked &&
+        (rc = pl_ranked_update(work, index, had == 0 ? &old.place : NULL, has == 0 ? &new.place : NULL)) != 0)
+        return rc;
     if (had != 0)
         return has != 0 ? 0 : set_entry(work, index, NULL, &new);
     if (has != 0)
@@ -524,7 +528,10 @@ static int fill(const struct pl_index_work *work, const struct pl_index *index, 
     rc = pl_index_is_queued(work, index, &entry.place);
     if (rc == 0)
         rc = pl_place_get(&entry.place, work->view, &there);
-    return rc == 1 || rc == PL_ENOTFOUND ? set_entry(work, index, NULL, &entry) : rc;
+    if (rc != 1 && rc != PL_ENOTFOUND)
+        return rc;
+    rc = index->is_ranked ? pl_ranked_update(work, index, NULL, &entry.place) : 0;
+    return rc != 0 ? rc : set_entry(work, index, NULL, &entry);
 }
 
 int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,

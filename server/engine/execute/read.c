@@ -5,6 +5,7 @@
 #include "engine/execute/filter_check.h"
 #include "engine/execute/lookup.h"
 #include "engine/execute/prepare.h"
+#include "engine/execute/ranked_index.h"
 #include "engine/execute/read_set.h"
 #include "engine/execute/scan_version.h"
 #include "engine/records/front.h"
@@ -890,7 +891,8 @@ int pl_read(struct pl_read_context *context, struct pl_operation *op)
     rc = is_admitted ? 0 : pl_admission_read(op->plan.table, index, &context->clock, &why);
     if (rc != 0)
         return pl_operation_fail(op, rc, &why);
-    rc = op->name == PL_OP_GET ? read_one(context, op) : walk_pages(context, op);
+    rc = op->name == PL_OP_GET ? read_one(context, op)
+                               : (pl_ranked_answers(op) ? pl_ranked_count : walk_pages)(context, op);
     if (!op->asked.is_free)
         pl_admission_defer(op->plan.table, &op->reply.capacity, &context->clock, context->deferred);
     op->reply.rc = rc;

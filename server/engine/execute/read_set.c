@@ -2,11 +2,12 @@
 #include "engine/execute/read_set.h"
 
 #include "engine/records/place.h"
+#include "engine/records/rank.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
 
-enum kind { ITEM = 1, RANGE };
+enum kind { ITEM = 1, RANGE, COUNT };
 enum { HEAD_BYTES = 1 + 16 + 2 + 2, UNINDEXED_ENTRIES_MAX = 16 };
 
 struct entry {
@@ -259,6 +260,13 @@ void pl_read_range_end(const struct pl_read_range *range)
     range->set->item_count += range->record_count > 0 ? range->record_count : 1;
 }
 
+void pl_read_set_add_count(struct pl_read_set *set, const struct pl_rank_range *range, uint64_t count)
+{
+    append_entry(
+        set, (struct entry){ COUNT, { .high = range->shared_len, .low = count }, range->low, range->high });
+    set->item_count++;
+}
+
 /* ---- validation ------------------------------------------------------------------------------------- */
 
 static int digest_item(struct entry entry, uint64_t seed, const struct pl_write_view *view,
@@ -284,13 +292,25 @@ static int digest_range(struct entry entry, uint64_t seed, const struct pl_write
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+static int digest_entry(struct entry entry, uint64_t seed, const struct pl_write_view *view,
+                        struct pl_digest *out)
+{
+    if (entry.kind != COUNT)
+        return entry.kind == ITEM ? digest_item(entry, seed, view, out)
+                                  : digest_range(entry, seed, view, out);
+    out->high = entry.digest.high;
+    return pl_rank_count(view, (struct pl_rank_range){ entry.first, entry.second, entry.digest.high },
+                         &out->low);
+}
+
 /* `out` gets the bytes that an entry has after its kind. */
 static int digest_read(const struct pl_read *read, uint64_t seed, const struct pl_write_view *view,
                        uint8_t out[16])
 {
-    struct entry entry = { .first = read->place.key, .second = read->place.full };
+    struct pl_bytes whole = read->whole;
     struct pl_digest now = { 0 };
-    int rc = read->is_range ? digest_range(entry, seed, view, &now) : digest_item(entry, seed, view, &now);
+    struct entry entry;
+    int rc = take_entry(&whole, &entry) ? digest_entry(entry, seed, view, &now) : PL_ECORRUPT;
 
     pl_put_le64(out, now.high);
     pl_put_le64(out + 8, now.low);
@@ -379,8 +399,7 @@ int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl
 
     while (take_entry(&rest, &entry)) {
         struct pl_digest now = { 0 };
-        int rc =
-            entry.kind == ITEM ? digest_item(entry, seed, view, &now) : digest_range(entry, seed, view, &now);
+        int rc = digest_entry(entry, seed, view, &now);
 
         if (rc != 0)
             return rc;

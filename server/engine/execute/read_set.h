@@ -14,6 +14,9 @@
  * An item's keys are those of its place, and its digest is 0 if it was absent. A range's keys are its bounds,
  * and its digest is the sum of the digests of all its records, whether a filter passed them or not.
  *
+ * The count of a ranked index is a range too, but it holds as long as the number stays the same. In place of a digest it has that
+ * number, and the range's `shared_len`.
+ *
  * A lack of memory shows in pl_buf_status(&entries).
  */
 struct pl_read_set {
@@ -59,6 +62,11 @@ void pl_read_range_visit(struct pl_read_range *range, struct pl_bytes key, struc
                          bool is_last);
 /** Add the range to its set. */
 void pl_read_range_end(const struct pl_read_range *range);
+
+struct pl_rank_range;
+
+/** Add the count of a ranked index (engine/records/rank.h). */
+void pl_read_set_add_count(struct pl_read_set *set, const struct pl_rank_range *range, uint64_t count);
 
 /** One entry of a set. Of a range, `place` has the two bounds. */
 struct pl_read {

@@ -12,7 +12,7 @@ bool pl_remote_reads_allow(const struct pl_table *table)
                          PL_TABLE_HAS_BEFORE_WRITE | PL_TABLE_HAS_HISTORY | PL_TABLE_NAMES_REGIONS |
                          PL_TABLE_IS_GLOBAL | PL_TABLE_HAS_LOCAL_INDEX | PL_TABLE_HAS_GLOBAL_INDEX |
                          PL_TABLE_HAS_VECTOR_INDEX | PL_TABLE_HAS_COMPUTED_INDEX | PL_TABLE_HAS_UNIQUE_INDEX |
-                         PL_TABLE_HAS_CLAIMS;
+                         PL_TABLE_HAS_RANKED_INDEX | PL_TABLE_HAS_CLAIMS;
 
     return table != NULL && pl_table_has_only(table, supported) && !pl_admission_is_enforced(table);
 }

@@ -97,7 +97,9 @@ static enum pl_key_kind next_kind(enum pl_key_kind kind)
         return PL_KIND_UNIQUE;
     if (kind == PL_KIND_GLOBAL_INDEX)
         return PL_KIND_CLAIM;
-    if (kind == PL_KIND_UNIQUE || kind == PL_KIND_CLAIM)
+    if (kind == PL_KIND_UNIQUE)
+        return PL_KIND_RANK;
+    if (kind == PL_KIND_RANK || kind == PL_KIND_CLAIM)
         return PL_KIND_INDEX_PLACE;
     return kind == PL_KIND_VERSION ? PL_KIND_CHANGED : kind == PL_KIND_CHANGED ? PL_KIND_REGION : 0;
 }

@@ -17,6 +17,7 @@ add_library(pl_engine_records STATIC
   ownership.c
   place.c
   progress.c
+  rank.c
   region_record.c
   sequence.c
   stream.c

@@ -3,6 +3,7 @@ add_library(pl_engine_verify STATIC
   verify_claims.c
   verify_groups.c
   verify_history.c
+  verify_ranks.c
   verify_stream.c
   verify_trigger.c
   verify_unique.c

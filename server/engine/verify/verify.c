@@ -435,6 +435,8 @@ static int verify_index(struct walk *walk)
 
     if (rc == 0 && walk->index->is_unique)
         rc = pl_verify_unique(walk->verify, walk->work->view, walk->table, walk->index);
+    if (rc == 0 && walk->index->is_ranked && !pl_index_is_refilling(walk->index))
+        rc = pl_verify_ranks(walk->verify, walk->table, walk->index);
     if (rc == 0 && walk->index->has_claims &&
         (walk->verify->sums != NULL || (walk->has_all_entries && walk->verify->transit.commits == 0)))
         rc = pl_verify_claims(walk->verify, walk->work->view, walk->table, walk->index);

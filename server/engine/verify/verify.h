@@ -55,6 +55,9 @@ int pl_verify_versions(struct pl_verify *verify, const struct pl_write_view *vie
 int pl_verify_unique(struct pl_verify *verify, const struct pl_write_view *view, const struct pl_table *table,
                      const struct pl_index *index);
 
+/** A ranked index: its records count exactly its entries. */
+int pl_verify_ranks(struct pl_verify *verify, const struct pl_table *table, const struct pl_index *index);
+
 /** A unique global index: its claims name the owners of its entries. No entry or committed transaction may be under way. */
 int pl_verify_claims(struct pl_verify *verify, const struct pl_write_view *view, const struct pl_table *table,
                      const struct pl_index *index);

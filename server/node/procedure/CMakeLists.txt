@@ -10,6 +10,7 @@ add_library(pl_node_procedure STATIC
   one_state.c
   own_writes.c
   page.c
+  page_count.c
   page_hits.c
   page_rows.c
   profile.c

@@ -81,6 +81,21 @@ static int replace_rows(struct pl_runner *runner, struct pl_result_page *page, c
                                            : add_entries(runner, page, items, item_positions, item_count);
 }
 
+static int count_writes(struct pl_runner *runner, struct pl_result_page *page, const uint32_t *positions,
+                        uint32_t count)
+{
+    int rc = 0;
+
+    for (uint32_t i = count; i-- > 0 && rc == 0;) {
+        const struct pl_operation *write = &runner->buffer.writes[positions[i]];
+
+        rc = pl_runner_settle(runner, page->request, write);
+        if (rc == 0)
+            rc = pl_result_page_count_write(page, write, watch_image(&runner->buffer, page, positions[i]));
+    }
+    return rc;
+}
+
 /*
  * How many stored rows to read beyond the limit, so that the page is still full without those that the writes remove. They count as
  * reads, so the first pass expects few. In a table only a delete removes a row, but in an index any write may.
@@ -111,7 +126,7 @@ static int merge_writes(struct pl_runner *runner, struct pl_result_page *page, s
     if (rc != 0)
         return rc;
     count = narrow(runner, page, positions, count);
-    return count == 0 ? 0 : replace_rows(runner, page, positions, count);
+    return count == 0 ? 0 : (page->is_count ? count_writes : replace_rows)(runner, page, positions, count);
 }
 
 /* The passes end, because a page has a limit in bytes. */

@@ -4,6 +4,7 @@
 #include "engine/execute/commit.h"
 #include "engine/execute/index_preview.h"
 #include "engine/execute/prepare.h"
+#include "engine/execute/ranked_index.h"
 
 static int adopt(struct pl_result_page *page, const struct pl_operation *op)
 {
@@ -14,6 +15,18 @@ int pl_result_page_keep(struct pl_arena *arena, struct pl_bytes *bytes)
 {
     *bytes = pl_arena_copy(arena, *bytes);
     return bytes->data == NULL ? PL_ENOMEM : 0;
+}
+
+int pl_result_page_keep_capacity(const struct pl_result_page *page)
+{
+    struct pl_capacity *capacity = &page->request->reply.capacity;
+    int rc;
+
+    *capacity = page->stored.reply.capacity;
+    rc = pl_capacity_keep(capacity, &page->request->arena);
+    for (uint32_t i = 0; i < capacity->index_count && rc == 0; i++)
+        rc = pl_result_page_keep(&page->request->arena, &capacity->indexes[i].name);
+    return rc;
 }
 
 int pl_result_page_preview(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
@@ -105,6 +118,9 @@ int pl_result_page_open(struct pl_result_page *page, struct pl_executor *executo
     page->parsed.asked = page->stored.asked = request->asked;
     if (pl_prepare(&page->parsed, executor->tables(executor), executor->partition_count) != 0)
         return adopt(page, &page->parsed);
+    page->is_count = pl_ranked_answers(&page->parsed);
+    if (page->is_count)
+        page->kind = &pl_result_page_of_count;
     rc = drop_expressions(&page->stored);
     return rc != 0 ? rc : page->kind->open(page);
 }

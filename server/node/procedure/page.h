@@ -24,6 +24,7 @@ struct pl_result_page {
     struct pl_operation *request;
     struct pl_operation parsed; /* a prepared copy of the request */
     struct pl_operation stored;
+    bool is_count;   /* of a ranked index. It has no rows: see pl_result_page_count_write() */
     bool is_rekeyed; /* after pl_result_page_add(): see engine/execute/index_preview.h */
 
     /* Private. */
@@ -33,6 +34,7 @@ struct pl_result_page {
     struct pl_bytes start, end; /* the rows come after the first, and not after the second. Empty: no bound */
     const struct pl_item *adding; /* during pl_result_page_add_and_locate(): the present item */
     struct pl_bytes *entry_tail;  /* and the place for its result */
+    int64_t count_change;         /* by the function's own writes */
     bool checks_filter;           /* the items are fetched only for pl_read_check_filter() */
 };
 
@@ -60,6 +62,10 @@ void pl_result_page_remove(struct pl_result_page *page, struct pl_bytes *tails, 
  */
 int pl_result_page_add_and_locate(struct pl_result_page *page, const struct pl_item *items, uint32_t count,
                                   struct pl_bytes *entry_tails);
+
+/** With `is_count`: count the `image` of a final write in place of its stored item, which is read for that. A delete has no bytes. */
+[[nodiscard]] int pl_result_page_count_write(struct pl_result_page *page, const struct pl_operation *write,
+                                             struct pl_item image);
 
 /** Remove all rows, and return one for each of their items. The list lives as long as the page. PL_ENOMEM. */
 int pl_result_page_take(struct pl_result_page *page, struct pl_item **rows, uint32_t *count);

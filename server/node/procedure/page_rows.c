@@ -311,11 +311,8 @@ static int give_reply(const struct pl_result_page *page)
     *reply = (struct pl_reply){ .count = given->count,
                                 .scanned = given->scanned,
                                 .has_last_key = last->has_last_key,
-                                .last_key = last->last_key,
-                                .capacity = page->stored.reply.capacity };
-    rc = pl_capacity_keep(&reply->capacity, arena);
-    for (uint32_t i = 0; i < reply->capacity.index_count && rc == 0; i++)
-        rc = pl_result_page_keep(arena, &reply->capacity.indexes[i].name);
+                                .last_key = last->last_key };
+    rc = pl_result_page_keep_capacity(page);
     return rc != 0 || !reply->has_last_key ? rc : pl_result_page_keep(arena, &reply->last_key.bytes);
 }
 

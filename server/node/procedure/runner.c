@@ -401,13 +401,29 @@ static int run_gets(struct pl_runner *runner, struct pl_operation *request)
     return rc;
 }
 
-static bool can_be_validated(struct pl_runner *runner, const struct pl_operation *walk)
+static const struct pl_index *index_of(struct pl_runner *runner, const struct pl_operation *walk)
 {
     const struct pl_table *table =
         pl_tables_find(runner->executor->tables(runner->executor), walk->asked.table_name);
-    const struct pl_index *index = table == NULL ? NULL : pl_table_index(table, walk->asked.walk.index_name);
+
+    return table == NULL ? NULL : pl_table_index(table, walk->asked.walk.index_name);
+}
+
+static bool can_be_validated(struct pl_runner *runner, const struct pl_operation *walk)
+{
+    const struct pl_index *index = index_of(runner, walk);
 
     return walk->name == PL_OP_QUERY && (index == NULL || !index->global);
+}
+
+/* Such a count has one page, so it is no loop whose pages should begin short. */
+static bool is_ranked_count(struct pl_runner *runner, const struct pl_operation *query)
+{
+    const struct pl_asked_walk *asked = &query->asked.walk;
+    const struct pl_index *index = asked->select == PL_SELECT_COUNT ? index_of(runner, query) : NULL;
+
+    return index != NULL && index->is_ranked && query->asked.filter_text.len == 0 && asked->limit == 0 &&
+           !asked->has_start_key;
 }
 
 /* A loop sees the writes that were made before it began, so that it does not meet the rows that its own body writes. */
@@ -425,10 +441,12 @@ static uint32_t count_visible_writes(const struct pl_runner *runner, const struc
 
 static int run_query(struct pl_runner *runner, struct pl_operation *query, uint32_t write_count)
 {
-    bool reads_ahead =
-        query->asked.iteration != NULL && !query->asked.unvalidated && !runner->one_state.is_final;
+    bool reads_ahead;
     int rc;
 
+    if (is_ranked_count(runner, query))
+        query->asked.iteration = NULL;
+    reads_ahead = query->asked.iteration != NULL && !query->asked.unvalidated && !runner->one_state.is_final;
     if (!query->asked.unvalidated)
         query->plan.read_set = &runner->reads;
     if (reads_ahead)

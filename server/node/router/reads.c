@@ -9,6 +9,7 @@
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/lookup.h"
 #include "engine/execute/prepare.h"
+#include "engine/execute/ranked_index.h"
 #include "engine/execute/region_read.h"
 #include "engine/execute/search_partitions.h"
 #include "model/json/simple_key.h"
@@ -177,7 +178,7 @@ static int read_pinned(struct pl_router *router, struct pl_operation *op, const 
 
 static int read_span(struct pl_router *router, struct pl_operation *op, const struct pl_lock_table *locks)
 {
-    if (op->name == PL_OP_QUERY && (op->asked.consistent || locks != NULL))
+    if (op->name == PL_OP_QUERY && (op->asked.consistent || locks != NULL || pl_ranked_answers(op)))
         return read_pinned(router, op, locks);
     if (op->asked.walk.claims == PL_CLAIMS_READ_OWNER)
         return read_pinned(router, op, NULL); /* the item and its remembered entries are of one moment */

@@ -314,6 +314,7 @@ static void write_own_fields(struct pl_json_writer *w, const char *const *fields
 static void write_own_index_fields(struct pl_json_writer *w, const struct pl_index *index)
 {
     const char *fields[] = { index->is_unique || index->has_claims ? "unique" : NULL,
+                             index->is_ranked ? "ranked" : NULL,
                              index->projection == PL_PROJECT_FUNCTION ? "project" : NULL };
 
     write_own_fields(w, fields, sizeof fields / sizeof fields[0]);

@@ -23,6 +23,7 @@ local INDEX = {
   from = function(index) return is_computed(index) and '{ "Text" }' end,
   version = function(index) return is_computed(index) and "1" end,
   unique = function(index) return index.by == "U" and not index.owner.regions and "true" end,
+  ranked = function(index) return index.by == "V" and not is_computed(index) and "true" end,
   throughput = always(function(index) return index.partition_key and index.owner.throughput and throughput() end),
   partition_key = always(function(index) return index.by == "G" and '"G:S"' end),
   sort_key = always(function(index) return ({ G = '{ "P:S", "N:N" }', U = '"U:S"', V = '"V:N"' })[index.by] end),

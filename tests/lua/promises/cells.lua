@@ -110,6 +110,7 @@ local function leave_out_later_fields(db)
   for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).typed = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByText = nil end
   for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByLogin = nil end
+  for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByRank = nil end
   if release.version_of(db.program) ~= "0.3.0" then return end
   for _, subject in ipairs(db.subjects) do (subject.definition.triggers or {}).waiting = nil end
 end

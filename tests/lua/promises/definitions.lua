@@ -129,6 +129,7 @@ function MAKERS.Orders(form)
     conditions = { agreed = code "function(_, _, args) return args.agreed end" },
     indexes = {
       ByCity = { partition_key = "City:S", sort_key = "Rank:N", project = { "Total" } },
+      ByRank = { sort_key = "Rank:N", ranked = true, project = "keys_only" },
       Near = { vector = "At", dimensions = 2, distance = "euclidean", partition_key = "City:S", filters = { "Rank:N" },
         project = { "Total" } },
       ByText = { text = { Title = 3, Note = 1 }, language = "english", partition_key = "City:S",

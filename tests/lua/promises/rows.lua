@@ -224,6 +224,11 @@ add("indexes.ByCity.project", function(db, name)
   soon_same({ Org = "shop", Id = "b", City = "Oslo", Rank = 1, Total = 6 }, function() return in_oslo(db, name)[1] end)
 end)
 
+add("indexes.ByRank.ranked", function(db, name)
+  same(true, db.here:must("DESCRIBE %s", name).indexes.ByRank.ranked)
+  soon_same(2, function() return db.here:must('COUNT %s/ByRank WHERE Org = "shop" AND Rank > 1', name).count end)
+end)
+
 local function tea_entries(db, name) return db.here:rows('QUERY %s/ByWord WHERE Word = "tea"', name) end
 
 add("indexes.ByWord.project: a function", function(db, name)

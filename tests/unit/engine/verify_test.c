@@ -4,6 +4,7 @@
 
 #include "engine/execute/dead_letter.h"
 #include "engine/execute/expiry.h"
+#include "engine/execute/ranked_index.h"
 #include "engine/execute/unique.h"
 #include "engine/records/change.h"
 #include "engine/records/claim.h"
@@ -234,6 +235,58 @@ static void a_duplicate_and_a_wrong_count_in_a_unique_index_are_found(void)
     CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
     put(&f, item_of(&f, "1", "other", "b"));
     CHECK(faults(&f) == 1 && says(&f, "Things/ByB: several items have the same value"));
+    end(&f);
+}
+
+static struct pl_item score_of(struct fixture *f, const char *player, const char *points)
+{
+    struct pl_buf json = { 0 }, bytes = { 0 };
+    struct pl_item item = { 0 };
+
+    pl_buf_append_format(&json, "{\"P\":\"1\",\"A\":\"%s\",\"B\":%s}", player, points);
+    CHECK(pl_json_read_item(pl_buf_view(&json), PL_JSON_PLAIN, &f->arena, &bytes, &item, &f->why) == 0);
+    item.bytes = pl_arena_copy(&f->arena, item.bytes);
+    pl_buf_deinit(&json);
+    pl_buf_deinit(&bytes);
+    return item;
+}
+
+/* Change only the ranks. Either number may be NULL. */
+static void move_rank(struct fixture *f, const char *from, const char *to)
+{
+    struct pl_item before = score_of(f, "x", from != NULL ? from : "0"),
+                   after = score_of(f, "x", to != NULL ? to : "0");
+    struct pl_index_entry old, new;
+
+    CHECK(pl_index_entry_of(&f->work, f->table->indexes, &before, &old, NULL) == 0);
+    CHECK(pl_index_entry_of(&f->work, f->table->indexes, &after, &new, NULL) == 0);
+    CHECK(pl_ranked_update(&f->work, f->table->indexes, from != NULL ? &old.place : NULL,
+                           to != NULL ? &new.place : NULL) == 0);
+    apply(f);
+}
+
+static void a_stray_missing_or_misplaced_rank_is_found(void)
+{
+    static const char *const points[] = { "-1.5", "-1", "0", "1", "1.5" };
+    static const char *const moves[][2] = { { NULL, "7" }, { "1", NULL }, { "1", "1.25" }, { "-1.5", "-1" } };
+    struct fixture f;
+
+    start(&f);
+    pl_table_unref(f.table);
+    CHECK(pl_table_from_text(pl_str("{\"table\":\"Things\",\"partition_key\":\"P:S\",\"sort_key\":\"A:S\","
+                                    "\"indexes\":{\"ByB\":{\"sort_key\":\"B:N\",\"ranked\":true}}}"),
+                             false, &f.table, NULL) == 0);
+    f.table->id = 1;
+    f.table->indexes[0].id = 2;
+    f.work.table = f.table;
+    for (size_t i = 0; i < sizeof points / sizeof *points; i++)
+        put(&f, score_of(&f, points[i], points[i]));
+    for (size_t i = 0; i < sizeof moves / sizeof *moves; i++) {
+        move_rank(&f, moves[i][0], moves[i][1]);
+        CHECK_MSG(faults(&f) == 1 && says(&f, "Things/ByB: its ranks do not match its entries"), "%zu", i);
+        move_rank(&f, moves[i][1], moves[i][0]);
+        CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
+    }
     end(&f);
 }
 
@@ -601,6 +654,7 @@ int main(void)
     RUN(what_writes_leave_is_well);
     RUN(a_duplicate_and_a_wrong_count_in_a_unique_index_are_found);
     RUN(a_missing_wrong_or_stray_claim_is_found);
+    RUN(a_stray_missing_or_misplaced_rank_is_found);
     RUN(a_wrong_place_is_found);
     RUN(a_forgotten_place_is_found);
     RUN(an_orphaned_entry_is_found);

@@ -125,6 +125,7 @@ static const char *const nested_fields[] = {
     "paused",
     "partition_key",
     "project",
+    "ranked",
     "raw",
     "read",
     "region",

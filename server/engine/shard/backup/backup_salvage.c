@@ -303,6 +303,7 @@ static bool needs_rebuild(const struct pl_shard *shard, const struct pl_table *t
             is_affected(shard, PL_KIND_INDEX_PLACE, index->id) ||
             (index->is_unique && (is_affected(shard, PL_KIND_UNIQUE, index->id) ||
                                   is_affected(shard, PL_KIND_HEAD, pl_claim_shared_id(index->id)))) ||
+            (index->is_ranked && is_affected(shard, PL_KIND_RANK, index->id)) ||
             (index->has_claims && may_lack_claims(shard, index)) ||
             is_affected(shard, PL_KIND_HEAD, index->id))
             return true;
