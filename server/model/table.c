@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/table.h"
 
+#include "base/feature.h"
 #include "model/text/stem.h"
 
 #include <stdlib.h>
@@ -203,6 +204,38 @@ const struct pl_key_attribute *pl_table_find_key(const struct pl_table *table, s
         if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
             key = pl_index_find_attribute(&table->indexes[i], name);
     return key;
+}
+
+bool pl_table_uses_regions(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        if (table->triggers[i].on_conflict || table->triggers[i].from_all ||
+            table->triggers[i].region.len > 0)
+            return true;
+    return table->region_count > 0 || table->global != NULL;
+}
+
+bool pl_table_uses_recovery(const struct pl_table *table)
+{
+    return table->recovery_days != 0 || table->history.id != 0 || table->origin.source_id != 0 ||
+           table->backup.kind != PL_BACKUP_NONE;
+}
+
+static bool has_index_of_release_8(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].fill_mode != PL_FILL_SKIPS || table->indexes[i].is_ranked)
+            return true;
+    return false;
+}
+
+pl_feature_set pl_table_features(const struct pl_table *table)
+{
+    return (has_index_of_release_8(table) ? PL_FEATURE_RELEASE_8 : 0) |
+           (pl_table_uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
+           (pl_table_uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
+           (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
+           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
 }
 
 bool pl_table_needs_module(const struct pl_table *table)

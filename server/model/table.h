@@ -202,10 +202,10 @@ struct pl_trigger {
     int64_t max_age_s;        /* -1: as long as the stream keeps it */
     uint32_t parallel;        /* default 1, at most 10 */
     bool has_filter;
-    bool deliver;      /* its function is `deliver`, a task that may use the network, instead of `run` */
-    bool paused;       /* it does not run, and keeps its position in the stream */
-    bool is_omitted;   /* by its module. Then it is paused (engine/catalog/schema_triggers.h) */
-    bool is_unordered; /* a record that `deliver` fails on is retried apart from the others */
+    bool deliver;         /* its function is `deliver`, a task that may use the network, instead of `run` */
+    bool paused;          /* it does not run, and keeps its position in the stream */
+    bool is_omitted;      /* by its module. Then it is paused (engine/catalog/schema_triggers.h) */
+    bool is_unordered;    /* a record that `deliver` fails on is retried apart from the others */
     bool has_unused_flag; /* 0.7.0 may store it. Nodes of both releases must encode a table alike */
 
     /* For `lambda`, which is a kind of `deliver`. */
@@ -336,6 +336,9 @@ static inline uint32_t pl_table_migration_id(const struct pl_table *table)
 
 /** The features (base/feature.h) beyond the base that this definition needs. */
 pl_feature_set pl_table_features(const struct pl_table *table);
+/** Do those include PL_FEATURE_GLOBAL_TABLES, or PL_FEATURE_RECOVERY? */
+bool pl_table_uses_regions(const struct pl_table *table);
+bool pl_table_uses_recovery(const struct pl_table *table);
 
 enum {
     PL_TABLE_NAME_MIN = 3,

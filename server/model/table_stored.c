@@ -81,38 +81,6 @@ enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX, UNIQUE
 #define UNORDERED (UINT32_C(1) << 31)
 #define OMITTED   (UINT32_C(1) << 30) /* it needs PL_FEATURE_RELEASE_7 */
 
-static bool uses_regions(const struct pl_table *table)
-{
-    for (uint32_t i = 0; i < table->trigger_count; i++)
-        if (table->triggers[i].on_conflict || table->triggers[i].from_all ||
-            table->triggers[i].region.len > 0)
-            return true;
-    return table->region_count > 0 || table->global != NULL;
-}
-
-static bool uses_recovery(const struct pl_table *table)
-{
-    return table->recovery_days != 0 || table->history.id != 0 || table->origin.source_id != 0 ||
-           table->backup.kind != PL_BACKUP_NONE;
-}
-
-static bool has_index_of_release_8(const struct pl_table *table)
-{
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].fill_mode != PL_FILL_SKIPS || table->indexes[i].is_ranked)
-            return true;
-    return false;
-}
-
-pl_feature_set pl_table_features(const struct pl_table *table)
-{
-    return (has_index_of_release_8(table) ? PL_FEATURE_RELEASE_8 : 0) |
-           (uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
-           (uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
-           (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
-           (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
-}
-
 static bool has_hashes(const struct pl_table *table)
 {
     for (uint32_t i = 0; i < table->migration_count; i++)
@@ -348,7 +316,8 @@ static void put_migrations(struct pl_buf *out, const struct pl_table *table)
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
     pl_buf_append_byte(
-        out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) | (uses_recovery(table) ? WITH_RECOVERY : 0) |
+        out, FORMAT | (pl_table_uses_regions(table) ? WITH_REGIONS : 0) |
+                 (pl_table_uses_recovery(table) ? WITH_RECOVERY : 0) |
                  (table->history.gap_count > 0 ? WITH_GAPS : 0) | (table->is_attached ? ATTACHED : 0) |
                  (table->attributes.count > 0 ? WITH_TYPES : 0) |
                  (table->migration_count > 0 ? WITH_MIGRATIONS : 0) | (has_hashes(table) ? WITH_HASHES : 0));
@@ -380,9 +349,9 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
     put_text(out, table->dynamodb);
     if (table->attributes.count > 0)
         put_types(out, table->attributes);
-    if (uses_regions(table))
+    if (pl_table_uses_regions(table))
         put_regions(out, table);
-    if (uses_recovery(table))
+    if (pl_table_uses_recovery(table))
         put_recovery(out, table);
     if (table->history.gap_count > 0)
         put_gaps(out, &table->history);
@@ -772,7 +741,7 @@ static void take_regions(struct decoder *d, struct pl_table *table)
     table->versions_id = take_u32(d);
     if (table->versions_id != 0)
         take_global(d, table);
-    if (d->rc == 0 && !uses_regions(table))
+    if (d->rc == 0 && !pl_table_uses_regions(table))
         fail(d, PL_ECORRUPT);
 }
 
@@ -795,7 +764,7 @@ static void take_recovery(struct decoder *d, struct pl_table *table)
     table->backup.table_id = take_u32(d);
     table->backup.created_ms = (int64_t)take_u64(d);
     table->backup.expires_ms = (int64_t)take_u64(d);
-    if (!uses_recovery(table))
+    if (!pl_table_uses_recovery(table))
         fail(d, PL_ECORRUPT);
 }
 
