@@ -34,7 +34,9 @@ describe("Unicode text", function()
       end
       local text = table.concat(texts)
       local all = perilune.lower(text) .. perilune.fold(text) .. words(text) .. table.concat(perilune.terms(text), "|")
-      for at = 1, #all, 8 do checksum = checksum * 31 + string.unpack("<i8", all:sub(at, at + 7) .. "\0\0\0\0\0\0\0") end
+      for at = 1, #all, 8 do
+        checksum = checksum * 31 + string.unpack("<i8", all:sub(at, at + 7) .. "\0\0\0\0\0\0\0")
+      end
     end
     assert.are.equal(3982570423051024180, checksum)
   end)
