@@ -13,7 +13,7 @@ enum { DATA = PL_FLAG_OWN, YES };
 static const struct pl_flag flags[] = {
     PL_CONNECT_FLAGS("the server, or nodes of a cluster", ""),
     [DATA] = { "--data", "DIR", "use a data directory that no server has open", 0 },
-    [YES] = { "--yes", NULL, "go on without asking if modules compare values with perilune.null", 0 },
+    [YES] = { "--yes", "", "go on without asking if modules compare values with perilune.null", 0 },
     { 0 },
 };
 
