@@ -159,7 +159,8 @@ for _, groups in ipairs { 0, 3 } do
 
     it("claims each entry of a list, and none for a write that is refused", function()
       must 'PUT Users {"Id":401,"Aliases":["a","b","c","a"]}'
-      assert.matches(TAKEN:format("ByAlias", "Alias"), ask 'PUT Users {"Id":402,"Aliases":["x","y","c"]}')
+      assert.matches(TAKEN:format("ByAlias", "Alias, which it computes from the item"),
+        ask 'PUT Users {"Id":402,"Aliases":["x","y","c"]}')
       must 'PUT Users {"Id":403,"Aliases":["x","y"]}'
       must 'PUT Users {"Id":401,"Aliases":["a","d"]}'
       must 'PUT Users {"Id":402,"Aliases":["b","c"]}'
