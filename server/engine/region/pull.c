@@ -16,7 +16,7 @@ struct served {
     uint64_t bytes_left, wait_until_ms;
     uint64_t slack_bytes; /* 0: the asker takes any page */
     uint32_t reads, rows;
-    bool waits;
+    bool waits, attaches_rows;
 };
 
 static void page_read(struct pl_flow *flow);
@@ -59,11 +59,16 @@ static bool has_more(const struct pl_flow *flow, const struct pl_region_result *
 
 static void put_page(struct pl_flow *flow, const struct pl_region_result *result)
 {
+    const struct served *served = flow->state;
     struct pl_buf *out = &flow->out;
 
     pl_message_open(out, NULL, '{');
-    pl_message_put_number(out, "attached", result->rows.len);
-    pl_buf_append_bytes(&flow->attachment, result->rows);
+    if (served->attaches_rows) {
+        pl_message_put_number(out, "attached", result->rows.len);
+        pl_buf_append_bytes(&flow->attachment, result->rows);
+    } else {
+        pl_message_put_binary(out, "rows", result->rows);
+    }
     pl_message_put_number(out, "to", result->to);
     if (result->mark.len > 0)
         pl_message_put_binary(out, "mark", result->mark);
@@ -158,6 +163,7 @@ static bool read_pull(struct pl_flow *flow, struct served *served)
     served->bytes_left = pl_message_number(request, "bytes", PL_REGION_PULL_BYTES_MAX);
     served->slack_bytes = pl_message_number(request, "slack", PL_REGION_PULL_BYTES_MAX);
     served->waits = pl_message_flag(request, "waits");
+    served->attaches_rows = pl_message_flag(request, "attach");
     served->wait_until_ms = pl_regions_after(flow->regions, LONG_POLL);
     if (request->is_malformed || served->bytes_left == 0 || __builtin_popcount(read->arc.count) != 1 ||
         read->arc.count < partitions || read->arc.index >= read->arc.count)

@@ -13,7 +13,7 @@
  *      "withheld":..}
  *
  * The rows of all pages are the reply's attachment (attachment.h), of which each page has the next "attached" bytes. A page that
- * exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. Only 0.7.0 reads "attach".
+ * exceeds "bytes" by more than "slack" is sent without rows, and "withheld" has its size. Without "attach", a page has "rows":{"$binary":".."}.
  * model/version.h describes the rows, model/region_request.h the marks, and identity.h the token.
  */
 enum { PL_REGION_PULL_BYTES_MAX = 4 << 20 }; /* of "bytes" */
