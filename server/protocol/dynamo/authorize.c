@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/dynamo/authorize.h"
 
+#include "protocol/access/forwarded_key.h"
 #include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/statement.h"
 #include "protocol/dynamo/stream_names.h"
@@ -197,7 +198,8 @@ static int require_statements(struct pl_dynamo_request *request, const struct pl
 {
     int rc;
 
-    if (pl_key_may(request->access.key, PL_PERMISSION_ADMIN, PL_EVERYTHING))
+    if (request->access.key != &pl_forwarded_key &&
+        pl_key_may(request->access.key, PL_PERMISSION_ADMIN, PL_EVERYTHING))
         return 0;
     rc = pl_dynamo_statements_parse(request, first, call);
     for (const struct pl_dynamo_parsed *at = request->parsed; at != NULL && rc == 0; at = at->next)
