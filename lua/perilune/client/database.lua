@@ -246,7 +246,12 @@ Database.run_due = Database.run_triggers
 
 function Database.wait() error("db:wait is only allowed in a procedure", 2) end
 
-for name, instead in next, { define = "put a module into its scripts directory", backup = "run perilune backup" } do
+for name, instead in next, {
+  backup = "run perilune backup",
+  define = "put a module into its scripts directory",
+  open_session = "call a procedure that opens the session",
+  request = "send the request to its gateway",
+} do
   Database[name] = function()
     error(("%s: only an embedded database has this method: for a server, %s"):format(name, instead), 2)
   end
