@@ -97,7 +97,7 @@ for _, way in ipairs { "server", "cache", "ring #long" } do
 
     it("runs again if a reload drops an index under its run, and so does a plain call", function()
       local OLD = [[log.warn("begun " .. args.id)
-        while db:count("First") < args.id do for _ = 1, 1e5 do end end
+        while db:count("First", nil, { unvalidated = true }) < args.id do for _ = 1, 1e5 do end end
         return db:count("Dropped/ByOwner", { Owner = "ada" })]]
       create("Dropped", "", "return 0")
       for id, clause in ipairs { 'SEEN ""', "" } do
