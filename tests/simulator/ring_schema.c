@@ -31,8 +31,8 @@ static const struct ring_schema_change changes[] = {
     { PL_OP_DROP, RING_SCRATCH_TABLE, "", NULL, false },
     { PL_OP_CREATE, RING_SCRATCH_TABLE,
       "{\"table\":\"Scratch\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\",\"ttl\":\"E\","
-      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\","
-      "\"ranked\":true},\"ByE\":{\"partition_key\":\"E:N\",\"project\":[\"V\"]}}}",
+      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"},"
+      "\"ByE\":{\"partition_key\":\"E:N\",\"project\":[\"V\"]}}}",
       "E", true, 2 },
 };
 
@@ -45,15 +45,16 @@ static const struct ring_schema_change unique_changes[] = {
     { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":false,\"indexes\":{\"ByT\":null}}", "E", false, 2 },
 };
 
-/* Returns `definition`, which has indexes, with ByU as the first of them. */
+/* Returns `definition`, which has indexes, with ByU as the first of them, and with its local index ranked. */
 static const char *add_unique_index(const char *definition)
 {
     static const char field[] = "\"indexes\":{";
     static char text[1024];
-    const char *rest = strstr(definition, field) + strlen(field);
+    const char *rest = strstr(definition, field) + strlen(field), *local = strstr(rest, "\"sort_key\"");
 
-    snprintf(text, sizeof text, "%.*s\"ByU\":{\"partition_key\":\"U:N\",\"unique\":true},%s",
-             (int)(rest - definition), definition, rest);
+    snprintf(text, sizeof text,
+             "%.*s\"ByU\":{\"partition_key\":\"U:N\",\"unique\":true},%.*s\"ranked\":true,%s",
+             (int)(rest - definition), definition, (int)(local - rest), rest, local);
     return text;
 }
 
@@ -175,7 +176,7 @@ void ring_schema_pass_ms(struct ring *ring)
     if (change == NULL || !machine_runs(node->machine) ||
         pl_role_lead_term(&ring_port_of(node, PL_META_GROUP)->role) == 0)
         return;
-    if (ring->has_claims && (pl_shard_features(node->machine->meta.shard) & PL_FEATURE_RELEASE_7) == 0)
+    if (ring->has_claims && (pl_shard_features(node->machine->meta.shard) & PL_FEATURE_NEWEST) == 0)
         return;
     schema->change = change;
     schema->node = node;
