@@ -511,7 +511,7 @@ static void polls_that_wake_together_are_told_to_ask_again_when_the_link_is_full
     member_close(&m);
 }
 
-static void named_requests_are_announced_and_an_unknown_name_leaves_the_link_open(void)
+static void a_request_of_an_unknown_name_leaves_the_link_open(void)
 {
     static const char *const names[] = { "of a later release", "", "\xFF\n" };
     struct pl_reason why;
@@ -521,7 +521,7 @@ static void named_requests_are_announced_and_an_unknown_name_leaves_the_link_ope
     member_open(&m, SELF);
     fd = link_to(&m, 2, 0);
     say_open(fd, m.shard.term, 1);
-    CHECK(pl_bytes_equal(hear_frame(fd, PL_FRAME_ALIVE).payload, pl_str("named")));
+    CHECK(hear_frame(fd, PL_FRAME_ALIVE).payload.len == 0);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         struct pl_rpc_reply reply =
             ask_operation(fd, (struct pl_rpc_request){ .protocol = PL_RPC_NAMED, .head = pl_str(names[i]) });
@@ -554,6 +554,6 @@ int main(void)
     RUN(an_operation_that_was_parsed_with_other_tables_is_not_run);
     RUN(a_follower_answers_only_eventual_reads_whose_watermark_it_has_reached);
     RUN(polls_that_wake_together_are_told_to_ask_again_when_the_link_is_full);
-    RUN(named_requests_are_announced_and_an_unknown_name_leaves_the_link_open);
+    RUN(a_request_of_an_unknown_name_leaves_the_link_open);
     return test_summary();
 }
