@@ -193,7 +193,7 @@ test("reads the stacks that the manifest of a cdk.out lists", async (t) => {
   assert.deepEqual(await schemaOf(await start(t, join(folder, "cdk.out"))), { "Beta-Shop": "p:S", "Carts": "p:S", "OrdersA9B65338": "p:S OLD_IMAGE ttl" });
   const server = await start(t, folder, "OrdersA9B65338=Orders");
   assert.equal((await ask(server.client, "Scan", { TableName: "Orders" })).Count, 1);
-  await assertLogged(server, /BetaShop12.template.json: Carts: skipped/);
+  await assertLogged(server, /BetaShop12.template.json:\d+: Carts: skipped/);
 });
 
 test("makes the same tables from their descriptions", async (t) => {
@@ -254,7 +254,7 @@ test("names the file and the line of a mistake, and bounds aliases and nesting",
   fails(78, /--seed-var expects NAME=VALUE/, "-inMemory", "--seed", folderWith({}), "--seed-var", "Stage");
 });
 
-test("keeps the messages of version 0.1 unbroken", () => {
+test("keeps the words of the messages of version 0.1", () => {
   const unsupported = (what) => `cannot evaluate ${what}: only Ref, Fn::Join and Fn::Sub with a string are supported`;
   for (const [Main, message] of [
     [resource({ "Fn::Base64": "a" }), unsupported("Fn::Base64")],
@@ -265,7 +265,7 @@ test("keeps the messages of version 0.1 unbroken", () => {
     [resource({ Ref: [] }), unsupported("Ref")],
     [resource({ Ref: "Stage" }), "Stage is not a parameter with a Default"],
     [resource("Main", { KeySchema: [] }), "1 validation error detected: Value '\\[\\]' at 'keySchema'"],
-  ]) fails(78, new RegExp(`t.json: Main: ${message}`), "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main } } }));
+  ]) fails(78, new RegExp(`t.json:\\d+: Main: ${message}`), "-inMemory", "--seed", folderWith({ "t.json": { Resources: { Main } } }));
 });
 
 test("refuses items in YAML, and a cdk.out whose stages multiply", () => {
@@ -374,7 +374,7 @@ test("gives a template's values the types of CreateTable, and warns of a misspel
     VectorIndexes: [{ IndexName: "Near", VectorAttribute: { AttributeName: "7" }, Dimensions: "4", DistanceFunction: "COSINE", Projection: { ProjectionType: "ALL" } }],
     TimeToLiveSpecification: { AttributeName: "until", Enabled: "ture" },
   }) } } }));
-  await assertLogged(server, /t.json: Docs: "ture" is neither true nor false/);
+  await assertLogged(server, /t.json:\d+: Docs: "ture" is neither true nor false/);
   await assert.rejects(ask(server.client, "Query", { TableName: "Docs", IndexName: "Near", KeyConditionExpression: "p = :p", ExpressionAttributeValues: { ":p": { S: "a" } } }),
     /Query operation not supported on this index type/);
 });
