@@ -335,7 +335,7 @@ static void a_peer_may_call_after_the_engine_is_closed(void)
 static void a_bootstrapped_cluster_cannot_depend_on_one_disk(void)
 {
     struct pl_cluster_options options = {
-        .settings = { .peer.host = "127.0.0.1", .join.count = 3, .bootstrap_expect = 3 }
+        .settings = { .peer.host = "127.0.0.1", .join.count = 3, .bootstrap_expect = 3, .ring = true }
     };
     struct pl_reason why;
 
