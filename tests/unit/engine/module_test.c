@@ -230,7 +230,6 @@ static const struct {
       "messages.lua:6: indexes.X9Y.sort_key: " },
     { "return { table = 'Messages', partition_key = 'A:S',\n before_write = 'x' }",
       "messages.lua:2: before_write: " },
-    { "return { table = 'Messages', partition_key = 'A:S',\n wibble = 1 }", "messages.lua:2: wibble: " },
     { "return {\n table = 'Messages', partition_key = 'A:S', ttl = perilune.null }",
       "messages.lua:2: ttl: expected data or a function, got a userdata" },
     { "local t = { table = 'Messages' } t.t = t return t",
@@ -253,6 +252,18 @@ static void a_wrong_module_is_told_where_and_what(void)
         CHECK_MSG(strncmp(why.text, wrong[i].sentence, strlen(wrong[i].sentence)) == 0, "%s\n%s",
                   wrong[i].text, why.text);
     }
+}
+
+static void an_unknown_field_is_a_finding(void)
+{
+    const struct pl_findings *findings;
+    struct fixture f;
+
+    setup(&f, "return { table = 'Messages', partition_key = 'A:S',\n wibble = 1 }");
+    findings = pl_script_findings(f.script);
+    CHECK(pl_findings_count(findings) == 1);
+    CHECK(strstr(pl_findings_at(findings, 0)->message.text, "messages.lua:2: wibble: ") != NULL);
+    teardown(&f);
 }
 
 /* Lua would need seconds, and a deep stack, to say what is wrong at the end of them. */
@@ -485,6 +496,7 @@ int main(void)
     RUN(conditions_see_both_items_and_the_arguments);
     RUN(a_projection_computes_an_entry_or_none);
     RUN(a_wrong_module_is_told_where_and_what);
+    RUN(an_unknown_field_is_a_finding);
     RUN(long_chains_of_fields_are_refused);
     RUN(files_are_checked_together);
     RUN(a_file_may_be_saved_by_any_editor);
