@@ -30,6 +30,6 @@ const hook = (register) => (PL_LIST_TO ? () => {} : register);
 
 export const it = filtered(runner.it), test = filtered(runner.test);
 export const before = hook(runner.before);
-// A file may start its servers while it loads, and would not end without this hook.
-export const after = (...rest) => (PL_LIST_TO && suites.length > 0 ? undefined : runner.after(...rest));
+// A file may start its servers while it loads, and would not end without this hook. One whose `before` has not run may fail.
+export const after = PL_LIST_TO ? (end) => runner.after((t) => Promise.try(end, t).catch(() => {})) : runner.after;
 export const beforeEach = hook(runner.beforeEach), afterEach = hook(runner.afterEach);
