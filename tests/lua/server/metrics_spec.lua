@@ -217,9 +217,10 @@ describe("the admin port #direct", function()
   end)
 
   it("counts forwarded requests once, and is not ready without a leader #threads", function()
-    cluster.start("n1", { "--bootstrap-expect", "1", "--name", "n1", "--voters", "1", table.unpack(ADMIN) })
+    cluster.start("n1", { "--bootstrap-expect", "1", "--name", "n1", table.unpack(ADMIN) })
     cluster.must 'CREATE Things {"partition_key":"P:S"}'
-    local follower = cluster.start("n2", { "--join", nodes.n1.peer, "--voters", "1", table.unpack(ADMIN) })
+    local follower = cluster.start("n2", { "--join", nodes.n1.peer, table.unpack(ADMIN) })
+    cluster.wait_until("n2 has a replica", function() return cluster.ask("n2", "STATS").applied_entry > 0 end)
     cluster.wait_for_items("n2", 0)
     local client <close> = line_client.connect(follower.address)
     assert.are.equal("OK", client:ask 'PUT Things {"P":"a"}')
