@@ -276,7 +276,7 @@ case("refuses values that cannot be stored, and says where they are", function(d
 end)
 
 case("raises a mistake at the caller's line", function(db)
-  raises("there is no option 'x' here; there are: names on_failure project consistent capacity",
+  raises("there is no option 'x' here; there are: names on_failure project consistent unvalidated capacity",
     function() db:get("Things", key(1), { x = 1 }) end)
   raises("limit: expected an integer from 1 to 2147483647, got 0", function() db:scan("Things", { limit = 0 }) end)
   raises("returns: expected one of NONE, ALL_OLD", function() db:put("Things", key(1), { returns = "ALL" }) end)

@@ -12,7 +12,7 @@ local values = require "perilune.values"
 ---@type table<string, fun(...): perilune.request>
 local batches = {}
 
-local get_options = options.accepting "names project consistent capacity unvalidated"
+local get_options = options.accepting "names project consistent unvalidated capacity"
 local write_options = options.accepting "capacity"
 
 ---@class perilune.batch.tally

@@ -12,7 +12,7 @@ local update = require "perilune.client.update"
 ---@type table<string, fun(...): perilune.request>
 local items = {}
 
-local read_options = options.accepting("names on_failure project consistent capacity unvalidated", { "RETURN" })
+local read_options = options.accepting("names on_failure project consistent unvalidated capacity", { "RETURN" })
 local write_options = options.accepting "condition args names values returns on_failure capacity"
 
 local function head(verb, table_name, item)
