@@ -66,9 +66,12 @@ for _, way in ipairs { "server", "cache", "ring #long" } do
     it("outlasts an index that is being filled, while a plain call gets its usual error", function()
       local QUERY = 'return db:count("Filled/ByOwner", { Team = "t0" })'
       create("Filled", "", "return 0")
-      deployment:reload(module("Filled", 'indexes = { ByOwner = { sort_key = "Owner:S", unique = true } },', QUERY))
+      -- The fill stays at the card without an owner, which lies behind the reload's sample.
+      deployment:fill("Filled", 300, function(n) return { Team = "big", No = n, Owner = n < 300 and "ada" or nil } end)
+      deployment:reload(module("Filled", [[indexes = { ByOwner = { sort_key = "Name:S",
+        project = function(card) return { Name = card.Owner:lower() } end } },]], QUERY))
       assert.matches("^ERR RequestLimitExceeded .*backfilling", ask 'CALL Filled SEEN "" WAIT 50')
-      assert.matches("^ERR ValidationException .*backfilling", ask "CALL Filled") -- it stays at the duplicates
+      assert.matches("^ERR ValidationException .*backfilling", ask "CALL Filled")
       deployment:reload(module("Filled", 'indexes = { ByOwner = { sort_key = "Owner:S" } },', QUERY))
       await_result("Filled", CARDS // 8)
     end)
