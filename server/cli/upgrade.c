@@ -5,6 +5,7 @@
 #include "cli/transfer/database.h"
 #include "model/json/tree.h"
 
+#include <string.h>
 #include <unistd.h>
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2 };
@@ -86,18 +87,49 @@ static int confirm(struct pl_database *db, bool is_confirmed, struct pl_reason *
     return pl_reason_set(why, PL_EINVALID, "nothing was changed: check these lines, and then pass --yes");
 }
 
-static int upgrade(struct pl_database *db, struct pl_reason *why)
+static bool is_older(const cJSON *json, const char *field)
+{
+    return strverscmp(pl_json_get_text(json, field, PL_VERSION), PL_VERSION) < 0;
+}
+
+/* A server or a leader of an older release also answers UPGRADE with OK, once it has enabled what it knows. */
+static int check_releases(struct pl_database *db, const char *verb, struct pl_reason *why)
 {
     struct pl_reply_line reply = { 0 };
-    int rc = pl_database_ask(db, &reply, why, "UPGRADE");
+    int rc = pl_database_ask(db, &reply, why, "%s", verb);
+    bool has_older;
+    cJSON *json, *node;
 
     if (rc != 0)
         return rc;
-    puts(pl_bytes_equal(pl_bytes_trim(reply.text), pl_str("{\"enabled\":[]}"))
-             ? "OK: the database already has all that release " PL_VERSION " adds."
-             : "OK: the database has all that release " PL_VERSION
-               " adds. The way back is closed: older releases can no "
-               "longer open its data, or restore its new backups.");
+    json = cJSON_ParseWithLength(reply.text.data, reply.text.len);
+    if (json == NULL)
+        return pl_reason_set(why, PL_ESYNTAX, "the reply to %s cannot be read", verb);
+    has_older = is_older(json, "version");
+    cJSON_ArrayForEach(node, json) has_older = has_older || is_older(node, "release");
+    cJSON_Delete(json);
+    return !has_older ? 0
+                      : pl_reason_set(why, PL_EINVALID,
+                                      "a node runs an older release: install this one on all nodes, and "
+                                      "restart them. perilune node list shows their releases");
+}
+
+static int upgrade(struct pl_database *db, bool is_remote, struct pl_reason *why)
+{
+    struct pl_reply_line reply = { 0 };
+    int rc = pl_database_ask(db, &reply, why, "UPGRADE");
+    bool had_all;
+
+    if (rc != 0)
+        return rc;
+    had_all = pl_bytes_equal(pl_bytes_trim(reply.text), pl_str("{\"enabled\":[]}"));
+    if (is_remote &&
+        ((rc = check_releases(db, "HELLO", why)) != 0 || (rc = check_releases(db, "NODES", why)) != 0))
+        return rc;
+    puts(had_all ? "OK: the database already has all that release " PL_VERSION " adds."
+                 : "OK: the database has all that release " PL_VERSION
+                   " adds. The way back is closed: older releases can no "
+                   "longer open its data, or restore its new backups.");
     return 0;
 }
 
@@ -117,7 +149,7 @@ int pl_upgrade_main(int arg_count, char **args, pl_shell_secret_fn configured)
         if (rc == 0 && options.directory.path == NULL) /* no modules are loaded for a directory */
             rc = confirm(&db, is_confirmed, &why);
         if (rc == 0)
-            rc = upgrade(&db, &why);
+            rc = upgrade(&db, options.directory.path == NULL, &why);
         pl_database_close(&db);
     }
     if (rc == 0)
