@@ -116,6 +116,8 @@ export class Poller {
         turn,
       );
       if (signal.aborted) {
+        // Another request's 401 may have come first. Its renewal counts here too.
+        refused = term.next ? term : refused;
         continue;
       }
       if ("json" in outcome) {

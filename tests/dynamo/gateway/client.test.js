@@ -71,6 +71,16 @@ describe("the JavaScript client at a gateway", () => {
     await assert.rejects(as(undefined, { renew: () => new Promise(() => {}) }).read("whoami", {}, { timeoutMs: 1000 }), { name: "PeriluneError" });
   });
 
+  it("does not renew again for a subscription that another request's renewal has interrupted", async () => {
+    let renewals = 0;
+    const db = as(await enter("eve"), { renew: () => (renewals++, crypto.randomUUID()) }), screen = db.subscribe("whoami");
+    assert.equal(await next(screen), "eve");
+    // The subscription pauses after an answer, so the read's 401 comes first.
+    await db.call("leave");
+    await Promise.all([db.read("whoami"), next(screen)].map((each) => assert.rejects(each, { status: 401 })));
+    assert.equal(renewals, 1);
+  });
+
   it("keeps the session of a call in doubt, so that it takes effect once", async (t) => {
     const relay = await startRelay(t), db = as(await enter("dan"), { gateway: relay.gateway }), again = await enter("dan");
     const cancel = new AbortController(), screen = db.subscribe("count", { id: "keeps the socket open" }, { onOutage() {} });
