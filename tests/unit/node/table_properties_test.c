@@ -21,7 +21,7 @@ static int count_shortcuts(const struct pl_table *table)
 
 static void no_shortcut_accepts_a_new_property(void)
 {
-    for (uint32_t added = PL_TABLE_HAS_CLAIMS << 1; added < PL_TABLE_PROPERTIES_CACHED; added <<= 1) {
+    for (uint32_t added = PL_TABLE_HAS_RANKED_INDEX << 1; added < PL_TABLE_PROPERTIES_CACHED; added <<= 1) {
         struct pl_table table = { 0 };
 
         CHECK(count_shortcuts(&table) == SHORTCUTS);
@@ -36,7 +36,7 @@ static void each_field_of_a_definition_has_its_properties(void)
 #define NAME_OF(name, ...) name,
     static const char *const fields[] = { PL_TABLE_FIELDS(NAME_OF) };
     struct pl_global global = { 0 };
-    struct pl_index indexes[] = { { .is_unique = true },
+    struct pl_index indexes[] = { { .is_unique = true, .is_ranked = true },
                                   { .global = true, .has_claims = true, .projection = PL_PROJECT_FUNCTION },
                                   { .vector = &(struct pl_vector_index){ .dimensions = 2 } } };
     struct {
@@ -53,7 +53,8 @@ static void each_field_of_a_definition_has_its_properties(void)
         { "deletion_protection", 0, { .deletion_protection = true } },
         { "indexes",
           PL_TABLE_HAS_LOCAL_INDEX | PL_TABLE_HAS_UNIQUE_INDEX | PL_TABLE_HAS_GLOBAL_INDEX |
-              PL_TABLE_HAS_COMPUTED_INDEX | PL_TABLE_HAS_VECTOR_INDEX | PL_TABLE_HAS_CLAIMS,
+              PL_TABLE_HAS_COMPUTED_INDEX | PL_TABLE_HAS_VECTOR_INDEX | PL_TABLE_HAS_CLAIMS |
+              PL_TABLE_HAS_RANKED_INDEX,
           { .indexes = indexes, .index_count = 3 } },
         { "before_write", PL_TABLE_HAS_BEFORE_WRITE, { .has_before_write = true } },
         { "conditions", PL_TABLE_HAS_CONDITIONS, { .condition_count = 1 } },
