@@ -8,6 +8,7 @@
 #include "engine/script/library/bind_caller.h"
 #include "engine/script/library/bind_errand.h"
 #include "engine/script/library/bind_json.h"
+#include "engine/script/library/bind_schedule.h"
 #include "engine/script/modules/inheritance.h"
 #include "injected.h"
 #include "model/call_wait.h"
@@ -416,12 +417,31 @@ static int wait_for_change(lua_State *L)
                                                                         : 0;
 }
 
-static int open_session(lua_State *L)
+static struct handle *enter_unless_in_function(lua_State *L)
 {
     struct handle *handle = check_open(L, 1);
 
     if (handle->program.callbacks == NULL)
         enter(L, handle);
+    return handle;
+}
+
+static int schedule(lua_State *L)
+{
+    struct handle *handle = enter_unless_in_function(L);
+
+    return pl_schedule_add(L, pl_perilune_tables(handle->db), pl_clock_wall_ms(&handle->program.clock));
+}
+
+static int unschedule(lua_State *L)
+{
+    return pl_schedule_remove(L, pl_perilune_tables(enter_unless_in_function(L)->db));
+}
+
+static int open_session(lua_State *L)
+{
+    struct handle *handle = enter_unless_in_function(L);
+
     return pl_caller_open_session(L, pl_perilune_tables(handle->db),
                                   pl_clock_latest_wall_ms(&handle->program.clock));
 }
@@ -576,6 +596,8 @@ static const luaL_Reg methods[] = {
     { "read", pl_database_read },
     { "subscribe", pl_database_subscribe },
     { "open_session", open_session },
+    { "schedule", schedule },
+    { "unschedule", unschedule },
     { "request", pl_database_request },
     { NULL, NULL },
 };

@@ -551,6 +551,25 @@ function database:wait(time) end
 ---@type { id: string, session: string? }
 database.caller = nil
 
+---@class perilune.schedule_options
+---@field owner any         the partition key, whose type selects the table
+---@field key? string       by default a new id. A call with the same owner, procedure and key is replaced
+---@field at? number        seconds since 1970; by default now
+---@field retries? integer  0 to 10,000; by default 150
+
+---Schedule a call, which takes effect exactly once. A client does not have this method.
+---@param name string
+---@param args table?
+---@param options perilune.schedule_options
+---@return string key
+function database:schedule(name, args, options) end
+
+---Delete a scheduled call, if there is one. A client does not have this method.
+---@param name string
+---@param options { owner: any, key: string }
+---@return true
+function database:unschedule(name, options) end
+
 ---Store a new session in the table that has `sessions = true`. A client does not have this method.
 ---@param id string  what `db.caller.id` will be
 ---@param seconds number
@@ -719,6 +738,7 @@ function database:tail(table, options) end
 ---@class perilune.table_definition
 ---@field table string
 ---@field attach? true                only adds functions to a table that is defined elsewhere
+---@field schedule? boolean           the table holds scheduled calls, and gets its sort key from that
 ---@field sessions? boolean           the table holds sessions, and gets its keys and ttl from that
 ---@field partition_key? string       "Name:S", "Name:N" or "Name:B". Required without attach or sessions
 ---@field sort_key? string

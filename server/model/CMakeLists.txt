@@ -25,6 +25,7 @@ add_library(pl_model STATIC
   numeral.c
   operation.c
   password.c
+  schedule.c
   pending_gaps.c
   record.c
   recovery.c

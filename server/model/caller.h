@@ -12,6 +12,8 @@
  *     its item        { Caller = id, Session = hex(SHA-256(those bytes)), Ends = seconds since 1970 }
  */
 struct pl_caller {
+    const struct pl_due_call
+        *due;                /* of a scheduled call (schedule.h), which has nothing else here. Never sent */
     struct pl_bytes id;      /* empty: nobody */
     struct pl_bytes session; /* the sort key of its item; empty: the id needs no proof */
     struct pl_bytes address; /* of a public client, as text */
@@ -41,6 +43,11 @@ static inline const struct pl_caller *pl_caller_of(const struct pl_operation *op
 static inline bool pl_call_is_public(const struct pl_operation *op)
 {
     return pl_caller_of(op) != NULL && op->asked.caller->is_public;
+}
+
+static inline bool pl_call_is_due(const struct pl_operation *op)
+{
+    return pl_caller_of(op) != NULL && op->asked.caller->due != NULL;
 }
 
 /* ---- sessions ---- */

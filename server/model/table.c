@@ -234,7 +234,7 @@ pl_feature_set pl_table_features(const struct pl_table *table)
     return (has_index_of_release_8(table) ? PL_FEATURE_RELEASE_8 : 0) |
            (pl_table_uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0) |
            (pl_table_uses_recovery(table) ? PL_FEATURE_RECOVERY : 0) |
-           (table->holds_sessions ? PL_FEATURE_RELEASE_8 : 0) |
+           (table->holds_sessions || table->is_schedule ? PL_FEATURE_RELEASE_8 : 0) |
            (table->migration_count > 0 ? PL_FEATURE_MIGRATIONS : 0);
 }
 

@@ -254,6 +254,7 @@ struct pl_table {
     uint32_t collection_id; /* of the keyspace of collections' sizes; 0: no local index, no collections */
     bool deletion_protection;
     bool holds_sessions; /* see caller.h. At most one table does */
+    bool is_schedule;    /* see schedule.h. It has an `expiry_id`, but no time to live */
 
     struct pl_index *indexes; /* sorted by name */
     uint32_t index_count;
@@ -428,6 +429,7 @@ int pl_table_from_json(const struct cJSON *definition, bool functions, struct pl
     X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)                                                     \
     X("attributes", SHARED, SET_AFTER_RESTORE)                                                               \
     X("attach", LUA_CODE, NOT_RESTORED)                                                                      \
+    X("schedule", LUA_CODE, NOT_RESTORED)                                                                    \
     X("sessions", LUA_CODE, NOT_RESTORED)
 
 enum pl_table_field_trait {

@@ -230,6 +230,7 @@ static void add_table(cJSON *json, const struct pl_table *table)
         pl_declared_types_describe(table->attributes, json, "attributes");
     add_indexes(json, table);
     pl_json_add_if_true(json, "attach", table->is_attached);
+    pl_json_add_if_true(json, "schedule", table->is_schedule);
     pl_json_add_if_true(json, "sessions", table->holds_sessions);
     if (table->has_before_write)
         add_function(json, pl_str("before_write"));

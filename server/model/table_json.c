@@ -2,6 +2,7 @@
 #include "model/caller.h"
 #include "model/definition_reader.h"
 #include "model/json/json.h"
+#include "model/schedule.h"
 
 #include <stdlib.h>
 
@@ -255,7 +256,24 @@ static int take_sessions(const struct pl_definition_reader *l, const cJSON *json
     return rc;
 }
 
-/* A description spells out what `sessions` stands for, so a definition may do that too. */
+static int take_schedule(const struct pl_definition_reader *l, const cJSON *json)
+{
+    static const char *const excluded[] = { "attach",  "sessions",     "ttl",
+                                            "regions", "before_write", "migrations" };
+    struct pl_definition_place at = { .name = "schedule" };
+    int rc = pl_definition_take_bool(l, &at, pl_json_get(json, "schedule"), &l->table->is_schedule);
+
+    if (rc != 0 || !l->table->is_schedule)
+        return rc;
+    if (!l->functions)
+        return pl_definition_wrong(l, &at, "only a table that a Lua module defines can hold scheduled calls");
+    for (size_t i = 0; i < sizeof excluded / sizeof *excluded; i++)
+        if (pl_json_get(json, excluded[i]) != NULL)
+            return pl_definition_wrong(l, &at, "such a table cannot have %s", excluded[i]);
+    return 0;
+}
+
+/* A description spells out what `sessions` and `schedule` stand for, so a definition may do that too. */
 static int imply_field(const struct pl_definition_reader *l, cJSON *json, const char *name, const char *text)
 {
     const cJSON *given = pl_json_get(json, name);
@@ -265,7 +283,8 @@ static int imply_field(const struct pl_definition_reader *l, cJSON *json, const 
     if (cJSON_IsString(given) && strcmp(given->valuestring, text) == 0)
         return 0;
     return pl_definition_wrong(l, &(struct pl_definition_place){ .name = name },
-                               "with sessions it is \"%s\": remove this field", text);
+                               "with %s it is \"%s\": remove this field",
+                               l->table->is_schedule ? "schedule" : "sessions", text);
 }
 
 static int take_table(const struct pl_definition_reader *l, const cJSON *json);
@@ -279,6 +298,38 @@ static int take_table_of_sessions(const struct pl_definition_reader *l, const cJ
         rc = imply_field(l, whole, "sort_key", PL_SESSION_KEY ":S");
     if (rc == 0)
         rc = imply_field(l, whole, "ttl", PL_SESSION_ENDS);
+    if (rc == 0)
+        rc = take_table(l, whole);
+    cJSON_Delete(whole);
+    return rc;
+}
+
+static int imply_index_of_dead_letters(const struct pl_definition_reader *l, cJSON *json)
+{
+    cJSON *indexes = pl_json_get(json, "indexes"), *index;
+    int rc;
+
+    if (indexes != NULL && !cJSON_IsObject(indexes))
+        return pl_definition_expected(l, &(struct pl_definition_place){ .name = "indexes" }, "an object",
+                                      indexes);
+    if (indexes == NULL)
+        indexes = cJSON_AddObjectToObject(json, "indexes");
+    index = pl_json_get(indexes, PL_SCHEDULE_INDEX);
+    if (index == NULL && (index = cJSON_AddObjectToObject(indexes, PL_SCHEDULE_INDEX)) == NULL)
+        return PL_ENOMEM;
+    rc = imply_field(l, index, "partition_key", PL_SCHEDULE_CALL ":S");
+    return rc != 0 ? rc : imply_field(l, index, "sort_key", PL_SCHEDULE_DEAD_AT ":N");
+}
+
+static int take_table_of_calls(const struct pl_definition_reader *l, const cJSON *json)
+{
+    cJSON *whole = cJSON_Duplicate(json, true);
+    int rc = whole == NULL ? PL_ENOMEM : take_schedule(l, whole);
+
+    if (rc == 0)
+        rc = imply_field(l, whole, "sort_key", PL_SCHEDULE_CALL ":S");
+    if (rc == 0)
+        rc = imply_index_of_dead_letters(l, whole);
     if (rc == 0)
         rc = take_table(l, whole);
     cJSON_Delete(whole);
@@ -303,6 +354,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
         rc = take_attach(l, pl_json_get(json, "attach"));
     if (rc == 0)
         rc = take_sessions(l, pl_json_get(json, "sessions"));
+    if (rc == 0)
+        rc = take_schedule(l, json);
     if (rc == 0 && (!table->is_attached || pl_json_get(json, "partition_key") != NULL))
         rc = pl_definition_take_keys(l, NULL, json, 1, &table->keys);
     if (rc == 0)
@@ -345,8 +398,9 @@ int pl_definition_read_table(struct pl_definition_reader l, const cJSON *definit
     if (l.table == NULL)
         return PL_ENOMEM;
     atomic_init(&l.table->references, 1);
-    rc = cJSON_IsTrue(pl_json_get(definition, "sessions")) ? take_table_of_sessions(&l, definition)
-                                                           : take_table(&l, definition);
+    rc = cJSON_IsTrue(pl_json_get(definition, "schedule"))   ? take_table_of_calls(&l, definition)
+         : cJSON_IsTrue(pl_json_get(definition, "sessions")) ? take_table_of_sessions(&l, definition)
+                                                             : take_table(&l, definition);
     if (rc != 0) {
         pl_table_unref(l.table);
         return rc;

@@ -50,7 +50,7 @@
  * Text indexes (PL_FEATURE_RELEASE_7) come after all other indexes, and have no builds. Each has the kind 4, and ends with:
  * count u8 ▸ for each attribute: name ▸ weight u8; then language, which may be empty ▸ count u8 ▸ for each filter: type u8 ▸ name.
  *
- * With PL_FEATURE_RELEASE_8, `deletion_protection` has 2 more if the table holds sessions.
+ * With PL_FEATURE_RELEASE_8, `deletion_protection` has 2 more if the table holds sessions, and 4 more if it is a schedule.
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
@@ -75,7 +75,7 @@ enum {
     UNUSED_FLAG = 64, /* 0.7.0 was the last to set it */
     LAMBDA = 128
 };
-enum { PROTECTED = 1, HOLDS_SESSIONS = 2 };
+enum { PROTECTED = 1, HOLDS_SESSIONS = 2, IS_SCHEDULE = 4 };
 enum { PARTIAL = 1, WAITS_FOR_HANDLER = 2 };
 enum { LOCAL_INDEX, GLOBAL_INDEX, VECTOR_INDEX, UNIQUE_INDEX, TEXT_INDEX, UNIQUE_GLOBAL_INDEX, RANKED = 8 };
 #define UNORDERED (UINT32_C(1) << 31)
@@ -336,7 +336,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
     put_throughput(out, table->throughput);
     put_u32(out, table->collection_id);
     pl_buf_append_byte(out, (table->deletion_protection ? PROTECTED : 0) |
-                                (table->holds_sessions ? HOLDS_SESSIONS : 0));
+                                (table->holds_sessions ? HOLDS_SESSIONS : 0) |
+                                (table->is_schedule ? IS_SCHEDULE : 0));
     pl_buf_append_byte(out, table->has_before_write);
     put_text(out, table->module);
     pl_buf_append_varint(out, table->index_count + table->text_index_count);
@@ -827,7 +828,8 @@ static void take_table(struct decoder *d, struct pl_table *table)
     table->stream_created_ms = (int64_t)take_u64(d);
     table->throughput = take_throughput(d);
     table->collection_id = take_u32(d);
-    flags = take_u8(d, PROTECTED | HOLDS_SESSIONS);
+    flags = take_u8(d, PROTECTED | HOLDS_SESSIONS | IS_SCHEDULE);
+    table->is_schedule = (flags & IS_SCHEDULE) != 0;
     table->deletion_protection = (flags & PROTECTED) != 0;
     table->holds_sessions = (flags & HOLDS_SESSIONS) != 0;
     table->has_before_write = take_u8(d, 1);

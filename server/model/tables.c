@@ -30,6 +30,14 @@ static uint32_t lower_bound(const struct pl_tables *tables, struct pl_bytes name
     return low;
 }
 
+void pl_tables_note_purpose(struct pl_tables *tables, const struct pl_table *table)
+{
+    if (table->holds_sessions)
+        tables->sessions = table;
+    if (table->is_schedule)
+        tables->schedules[table->keys.partition[0].type - PL_TYPE_S] = table;
+}
+
 static void insert_sorted(struct pl_tables *tables, struct pl_table *table)
 {
     uint32_t at = lower_bound(tables, table->name);
@@ -39,8 +47,7 @@ static void insert_sorted(struct pl_tables *tables, struct pl_table *table)
     memmove(tables->tables + at + 1, tables->tables + at, (tables->count - at) * sizeof *tables->tables);
     tables->tables[at] = table;
     tables->count++;
-    if (table->holds_sessions)
-        tables->sessions = table;
+    pl_tables_note_purpose(tables, table);
 }
 
 static void insert_backup(struct pl_tables *tables, struct pl_table *backup)
@@ -108,8 +115,7 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
         if (tables->tables[i]->id != id)
             copy->tables[copy->count++] = pl_table_ref(tables->tables[i]);
     for (uint32_t i = 0; i < copy->count; i++)
-        if (copy->tables[i]->holds_sessions)
-            copy->sessions = copy->tables[i];
+        pl_tables_note_purpose(copy, copy->tables[i]);
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)
         if (tables->closed_streams[i].table->stream_id != stream_id)
             insert_closed(copy, pl_table_ref(tables->closed_streams[i].table),

@@ -4,6 +4,8 @@
 
 #include "model/table.h"
 
+enum { PL_SCHEDULES_MAX = PL_TYPE_B - PL_TYPE_S + 1 };
+
 /**
  * All tables at one moment. A set never changes once it is built. When a table is created, altered or dropped
  * there is a new set, and users of the old one keep it.
@@ -16,7 +18,8 @@ struct pl_tables {
     struct pl_table *
         *by_id; /* the same, sorted by id. NULL in a set that pl_tables_with() has not built up */
     uint32_t count;
-    const struct pl_table *sessions; /* the one of them that holds sessions, or NULL */
+    const struct pl_table *sessions;                    /* the one of them that holds sessions, or NULL */
+    const struct pl_table *schedules[PL_SCHEDULES_MAX]; /* the same, by the type of the partition key */
     /**
      * Streams that take no more records, because theirs was switched off or their table dropped. They can
      * still be read until they are forgotten. Sorted by stream id, which is by age.
@@ -73,5 +76,13 @@ static inline struct pl_table *pl_tables_stored_at(const struct pl_tables *table
 
 /** A table or backup that is still being filled from the one with this id. */
 struct pl_table *pl_tables_find_reader(const struct pl_tables *tables, uint32_t source_id);
+
+/** For whoever builds a set: `table` is one of it, and may hold sessions or scheduled calls. */
+void pl_tables_note_purpose(struct pl_tables *tables, const struct pl_table *table);
+
+static inline bool pl_tables_have_schedule(const struct pl_tables *tables)
+{
+    return tables->schedules[0] != NULL || tables->schedules[1] != NULL || tables->schedules[2] != NULL;
+}
 
 #endif

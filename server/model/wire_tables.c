@@ -74,8 +74,7 @@ static void take_open(struct pl_wire_reader *r, struct pl_tables *tables)
         return;
     for (uint32_t i = 0; i < count && (table = take_table(r)) != NULL; i++) {
         tables->tables[tables->count++] = table;
-        if (table->holds_sessions)
-            tables->sessions = table;
+        pl_tables_note_purpose(tables, table);
         pl_wire_require(r, i == 0 || pl_bytes_compare(tables->tables[i - 1]->name, table->name) < 0,
                         "the tables are not in order");
     }

@@ -136,6 +136,7 @@ static int sum_spans(const struct pl_owned *owned, struct pl_table *table, struc
             return PL_ENOMEM;
         rc = pl_triggers_stats(host->triggers, table, host->replica->counters, owned->spans[i],
                                owned->snapshot, json);
+        pl_tasks_add_table_stats(host->tasks, table, owned->spans[i], json);
         if (rc == 0)
             rc = pl_metrics_sum_take(sum, json, host->group);
         else
@@ -157,6 +158,12 @@ static void add_contents(struct exposition *e, const struct pl_owned *owned, str
     add_object(e, PL_METRIC_OF_TABLE, sum.json);
     add_each(e, PL_METRIC_OF_INDEX, "index", pl_json_get(sum.json, "indexes"));
     add_each(e, PL_METRIC_OF_TRIGGER, "trigger", pl_json_get(sum.json, "triggers"));
+    if (table->is_schedule) { /* as a trigger, so that the same alerts apply */
+        size_t before = add_label(e, "trigger", pl_str("(schedule)"));
+
+        add_object(e, PL_METRIC_OF_TRIGGER, pl_json_get(sum.json, "schedule"));
+        e->labels.len = before;
+    }
     pl_metrics_sum_deinit(&sum);
 }
 

@@ -7,10 +7,12 @@
 #include "base/text.h"
 #include "engine/script/diagnostics/log_recent.h"
 #include "model/json/tree.h"
+#include "model/schedule.h"
 #include "node/internal.h"
 #include "node/metrics.h"
 #include "node/owned.h"
 #include "node/router/table_stats.h"
+#include "node/worker/due_calls.h"
 
 #include <stdlib.h>
 
@@ -140,10 +142,21 @@ static void add_shared_values(cJSON *rows, const struct pl_owned *owned, const s
         pl_json_add_text(add_row(rows, "index", table->name, index->name), "state", "shared");
 }
 
+static void add_dead_calls(cJSON *rows, const struct pl_owned *owned, const struct pl_table *table,
+                           struct pl_span span)
+{
+    int64_t count = pl_due_calls_count_dead(owned->host->replica, table, span);
+
+    if (count > 0)
+        pl_json_add_number(add_row(rows, "dead_letters", table->name, pl_str(PL_SCHEDULE_INDEX)), "count",
+                           (double)count);
+}
+
 static void add_table(cJSON *rows, const struct pl_owned *owned, struct pl_table *table)
 {
     for (uint32_t i = 0; i < owned->span_count; i++) {
         add_triggers(rows, owned, table, owned->spans[i]);
+        add_dead_calls(rows, owned, table, owned->spans[i]);
         add_migration(rows, owned, table, owned->spans[i]);
     }
     for (uint32_t i = 0; i < table->index_count; i++)

@@ -135,7 +135,8 @@ static void compare_table(struct report *r, struct pl_table *before, const struc
     if (before == NULL)
         before = &empty;
     compare_indexes(r, before, after);
-    compare_keyspace(r, "ttl", after, before->expiry_id, after->expiry_id);
+    compare_keyspace(r, before->is_schedule || after->is_schedule ? "schedule" : "ttl", after,
+                     before->expiry_id, after->expiry_id);
     compare_keyspace(r, "stream", after, before->stream_id, after->stream_id);
     if (after->recovery_days != before->recovery_days)
         add_change(r,

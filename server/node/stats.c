@@ -150,6 +150,7 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
         rc = pl_table_stats(table, replica->counters, span, replica->left_out, &node->hot_keys,
                             &node->options.clock, json);
         pl_space_meter_add_table(node, host->group, table, json);
+        pl_tasks_add_table_stats(host->tasks, table, span, json);
         if (table->module.len > 0)
             pl_json_add_bytes(json, "module", table->module);
         if (rc == 0 && pl_table_migration_id(table) != 0)

@@ -1715,4 +1715,23 @@ return {
       ]])
     end,
   },
+  {
+    name = "schedule", format = 4, scripts = "schedule", -- a call that is pending, and a dead letter
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, ([[
+        PUT Calls {"Owner":"ann","Call":"ring/a","Args":{"id":"a"},"At":%d.25}
+        PUT Calls {"Owner":"ann","Call":"ring/b","Args":{"id":"b"},"DeadAt":1,"Attempts":3}
+      ]]):format(BEGIN_MS // 1000 + 3600))
+      stage:stop()
+    end,
+    ask = function(say)
+      say "check"
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, "SCAN Calls\nSCAN Calls/Dead")
+      say.at(BEGIN_MS + 2 * HOUR_MS)
+      say.await("COUNT Rings", '"count":1,')
+      say "SCAN Calls"
+    end,
+  },
 }

@@ -224,19 +224,16 @@ __attribute__((noinline)) static int conclude(struct pl_auth *auth, const struct
     return rc;
 }
 
-struct pl_bytes pl_auth_guarded_table(const struct pl_auth *auth, const struct pl_operation *op)
+const struct pl_tables *pl_auth_tables(const struct pl_auth *auth, const struct pl_operation *op)
 {
-    const struct pl_tables *tables =
-        auth->key->is_limited && pl_operation_kind(op->name) == PL_OPERATION_WRITE
-            ? pl_loop_tables(auth->client->loop)
-            : NULL;
-
-    return tables != NULL && tables->sessions != NULL ? tables->sessions->name : pl_str("");
+    return auth->key->is_limited && pl_operation_kind(op->name) == PL_OPERATION_WRITE
+               ? pl_loop_tables(auth->client->loop)
+               : NULL;
 }
 
 int pl_auth_authorize(struct pl_auth *auth, const struct pl_line *line, struct pl_operation *op)
 {
-    struct pl_access access = { .key = auth->key, .sessions = pl_auth_guarded_table(auth, op) };
+    struct pl_access access = { .key = auth->key, .tables = pl_auth_tables(auth, op) };
     int rc = pl_line_authorize(&access, line, op);
 
     if (rc == 0 && pl_auth_is_plain(line, op) && op->asked.table_name.len <= sizeof auth->allowed[0].table) {

@@ -3,6 +3,7 @@
 #define PL_DAEMON_LINE_AUTH_H
 
 #include "protocol/access/key_set.h"
+#include "protocol/access/permission.h"
 #include "protocol/line/line.h"
 
 struct pl_client;
@@ -50,8 +51,8 @@ static inline bool pl_auth_is_plain(const struct pl_line *line, const struct pl_
            !op->asked.return_old_on_failure;
 }
 
-/** The name of the table that holds sessions, if `op` writes and the key is limited. Otherwise empty. */
-struct pl_bytes pl_auth_guarded_table(const struct pl_auth *auth, const struct pl_operation *op);
+/** For a struct pl_access. NULL unless `op` writes and the key is limited. */
+const struct pl_tables *pl_auth_tables(const struct pl_auth *auth, const struct pl_operation *op);
 
 /** True: pl_auth_authorize() has allowed the same before, and need not be asked. */
 static inline bool pl_auth_was_allowed(const struct pl_auth *auth, const struct pl_line *line,
@@ -61,7 +62,7 @@ static inline bool pl_auth_was_allowed(const struct pl_auth *auth, const struct 
 
     return pl_auth_is_plain(line, op) && table.len > 0 && auth->allowed[op->name].len == table.len &&
            memcmp(auth->allowed[op->name].table, table.data, table.len) == 0 &&
-           (op->name == PL_OP_GET || !pl_bytes_equal(table, pl_auth_guarded_table(auth, op)));
+           (op->name == PL_OP_GET || !pl_access_is_guarded(pl_auth_tables(auth, op), table));
 }
 
 /**

@@ -405,12 +405,8 @@ static int admit_caller(struct pl_request *request)
 
 static int admit_marked_write(struct pl_request *request)
 {
-    const struct pl_table *sessions = pl_loop_tables(request->loop)->sessions;
-    struct pl_access access = { .key = &pl_forwarded_key };
+    struct pl_access access = { .key = &pl_forwarded_key, .tables = pl_loop_tables(request->loop) };
 
-    if (sessions == NULL)
-        return 0;
-    access.sessions = sessions->name;
     if (pl_line_authorize(&access, &request->line, &request->op) == 0)
         return 0;
     pl_audit_refusal(request->loop, NULL, &access, request->line.verb->word);

@@ -239,9 +239,10 @@ static bool is_kept(const struct pl_index *old, const struct pl_table *table)
 static void carry_over_expiry(struct pl_catalog *catalog, const struct pl_table *current,
                               struct pl_table *table, struct pl_buf *change)
 {
-    if (table->ttl_attribute.len == 0)
+    if (table->ttl_attribute.len == 0 && !table->is_schedule)
         return;
-    if (current != NULL && pl_bytes_equal(current->ttl_attribute, table->ttl_attribute)) {
+    if (current != NULL && current->is_schedule == table->is_schedule &&
+        pl_bytes_equal(current->ttl_attribute, table->ttl_attribute)) {
         table->expiry_id = current->expiry_id;
         table->expiry_filling = current->expiry_filling;
         return;

@@ -68,7 +68,7 @@ static int copy_for_backup(const struct pl_table *table, struct pl_table **out)
     copy->expiry_filling = copy->versions_filling = copy->has_before_write = copy->deletion_protection =
         false;
     copy->module = (struct pl_bytes){ 0 };
-    copy->is_attached = copy->holds_sessions = false;
+    copy->is_attached = copy->holds_sessions = copy->is_schedule = false;
     copy->global = NULL;
     *out = copy;
     return 0;

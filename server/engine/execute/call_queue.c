@@ -37,7 +37,7 @@ uint32_t pl_call_flow(const struct pl_operation *call)
 
     if (wait != NULL)
         return PL_FLOW_WOKEN * PL_FLOWS_OF_KIND + wait->flow;
-    return (pl_call_is_public(call) ? PL_FLOW_PUBLIC * PL_FLOWS_OF_KIND : 0) +
+    return (pl_call_is_public(call) || pl_call_is_due(call) ? PL_FLOW_PUBLIC * PL_FLOWS_OF_KIND : 0) +
            pl_procedure_flow(call->asked.procedure);
 }
 

@@ -10,7 +10,7 @@
  *
  *     plain   by a hash of the procedure's name
  *     woken   by the procedure and the partition key that has woken the call (wait.h). Two share a flow only when all are in use
- *     public  like plain, for the gateway's calls. So a flood of those leaves the others their share
+ *     public  like plain, for the gateway's calls and scheduled ones. So a flood of those leaves the others their share
  *
  * Zeroes are an empty queue. Its owner does the locking.
  */

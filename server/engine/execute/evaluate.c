@@ -596,7 +596,7 @@ static int write_effects(struct write *w)
             pl_warn_of_misspelt_keys(e, w->table, w->new);
     }
     if (w->table->expiry_id != 0) {
-        if (w->has_new)
+        if (w->has_new && !w->table->is_schedule)
             pl_warn_of_wrong_ttl(e, w->table, w->new);
         rc = pl_expiry_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL);
         if (rc != 0)

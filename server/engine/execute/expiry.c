@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/expiry.h"
 
+#include "model/schedule.h"
+
 /* ---- time ------------------------------------------------------------------------------------------- */
 
 static bool find_number(const struct pl_table *table, struct pl_item item, struct pl_number *out)
 {
     struct pl_value value;
 
-    if (table->expiry_id == 0 || !pl_item_find(item, table->ttl_attribute, &value) || value.type != PL_TYPE_N)
+    if (table->expiry_id == 0 || table->is_schedule || !pl_item_find(item, table->ttl_attribute, &value) ||
+        value.type != PL_TYPE_N)
         return false;
     pl_value_number(value, out);
     return true;
@@ -100,6 +103,12 @@ uint64_t pl_expiry_key_second(struct pl_bytes key)
     return pl_get_be64(key.data + PL_KEY_PREFIX_BYTES - 8);
 }
 
+/* What orders the item's entry. False: it has none. */
+static bool find_order(const struct pl_table *table, struct pl_item item, uint64_t *out)
+{
+    return table->is_schedule ? pl_schedule_slot(item, out) : pl_expiry_second(table, item, out);
+}
+
 static int place_at(const struct pl_index_work *work, struct pl_item item, uint64_t second,
                     struct pl_place *out)
 {
@@ -120,7 +129,7 @@ int pl_expiry_place(const struct pl_index_work *work, const struct pl_item *item
 {
     uint64_t second;
 
-    return pl_expiry_second(work->table, *item, &second) ? place_at(work, *item, second, out) : PL_ENOTFOUND;
+    return find_order(work->table, *item, &second) ? place_at(work, *item, second, out) : PL_ENOTFOUND;
 }
 
 /* Builds the item of the key attributes at the end of `buf`. */
@@ -159,8 +168,8 @@ int pl_expiry_update(const struct pl_index_work *work, const struct pl_item *bef
                      const struct pl_item *after)
 {
     uint64_t old = 0, new = 0;
-    bool had = before != NULL && pl_expiry_second(work->table, *before, &old);
-    bool has = after != NULL && pl_expiry_second(work->table, *after, &new);
+    bool had = before != NULL && find_order(work->table, *before, &old);
+    bool has = after != NULL && find_order(work->table, *after, &new);
     struct pl_place place;
     int rc = 0;
 

@@ -76,7 +76,7 @@ int pl_expiry_cursors_follow(struct pl_expiry_cursors *cursors, struct pl_tables
     if (cursors->tables == tables)
         return 0;
     for (uint32_t i = 0; i < tables->count; i++) {
-        if (tables->tables[i]->expiry_id == 0)
+        if (tables->tables[i]->expiry_id == 0 || tables->tables[i]->is_schedule)
             continue;
         if (next.by_table == NULL)
             next.by_table = calloc(tables->count - i, sizeof *next.by_table);

@@ -6,6 +6,7 @@ add_library(pl_engine_records STATIC
   claim.c
   collection.c
   counters.c
+  due_notes.c
   early_expiry.c
   fresh_letter.c
   front.c

@@ -858,6 +858,25 @@ static int refuse_undeclared_args(const struct pl_routine *routine, struct pl_it
     return 0;
 }
 
+static bool has_outline_of_args(const struct pl_routine *routine, struct pl_item args, struct pl_reason *why)
+{
+    return (routine->args.count == 0 ||
+            pl_declared_types_check_args(routine->args, pl_str(routine->name), args, why) == 0) &&
+           (routine->args.all == NULL || refuse_undeclared_args(routine, args, why) == 0);
+}
+
+int pl_functions_check_args(const struct pl_routine *routine, struct pl_item args, struct pl_arena *arena,
+                            struct pl_reason *why)
+{
+    struct pl_signature_check check = { .procedure = routine->name, .arena = arena, .why = why };
+
+    if (!has_outline_of_args(routine, args, why))
+        return PL_EINVALID;
+    return routine->signature != NULL && routine->signature->refines_args
+               ? pl_signature_check_args(routine->signature, &check, &args)
+               : 0;
+}
+
 int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
@@ -883,11 +902,7 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
     if (routine->signature != NULL)
         call.check =
             (struct pl_signature_check){ .procedure = routine->name, .arena = arguments->arena, .why = why };
-    arguments->has_wrong_args =
-        routine->args.count > 0 &&
-        pl_declared_types_check_args(routine->args, pl_str(routine->name), arguments->args, why) != 0;
-    if (routine->args.all != NULL && !arguments->has_wrong_args)
-        arguments->has_wrong_args = refuse_undeclared_args(routine, arguments->args, why) != 0;
+    arguments->has_wrong_args = !has_outline_of_args(routine, arguments->args, why);
     if (arguments->has_wrong_args)
         return PL_EINVALID;
     return pl_signature_is_detailed(routine->signature) ? run_with_signature(&call, routine)

@@ -5,6 +5,7 @@
 #include "engine/script/diagnostics/repairs.h"
 #include "engine/script/diagnostics/rules.h"
 #include "engine/script/diagnostics/sentence.h"
+#include "engine/script/library/bind_schedule.h"
 #include "engine/script/modules/foreign_additions.h"
 #include "engine/script/modules/module.h"
 #include "engine/script/modules/require.h"
@@ -46,6 +47,7 @@ struct pl_table_script {
 };
 
 struct pl_script {
+    struct pl_call_checker checker;
     struct pl_script_limits limits;
     struct pl_clock clock;
     struct pl_script_log *log;
@@ -67,10 +69,33 @@ struct pl_script {
     struct pl_table_script tables[];
 };
 
+static int check_scheduled_call(const struct pl_call_checker *checker, struct pl_bytes name,
+                                struct pl_item args, struct pl_arena *arena, struct pl_reason *why)
+{
+    const struct pl_routine *routine = pl_script_find_routine(
+        pl_container_of(checker, const struct pl_script, checker), PL_ROUTINE_PROCEDURE, name);
+
+    name = pl_bytes_shortened(name, PL_ROUTINE_NAME_MAX);
+    if (routine == NULL)
+        return pl_reason_set(why, PL_EINVALID, "no module defines a procedure named %.*s", (int)name.len,
+                             name.data);
+    if (pl_routine_is_route(routine) || routine->callers == PL_CALLERS_SIGNED_IN)
+        return pl_reason_set(why, PL_EINVALID, "%s needs a request or a caller, which a scheduled call lacks",
+                             routine->name);
+    return pl_functions_check_args(routine, args, arena, why);
+}
+
+const struct pl_call_checker *pl_script_checker(const struct pl_script *script)
+{
+    return script == NULL || script->checker.check == NULL ? NULL : &script->checker;
+}
+
 static int open_environment(lua_State *L)
 {
     struct pl_script *script = lua_touserdata(L, 1);
 
+    script->checker.check = check_scheduled_call;
+    pl_schedule_set_checker(L, &script->checker);
     pl_environment_open(L, &script->outlet);
     pl_environment_add_require(L, &script->files);
     pl_variables_open(L, script->variables);

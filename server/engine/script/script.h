@@ -195,4 +195,7 @@ uint32_t pl_script_reset_scout(struct pl_script *script, struct pl_bytes procedu
 /** Bytes the Lua state holds, for STATS. */
 size_t pl_script_used_bytes(const struct pl_script *script);
 
+/** For db:schedule in another Lua state (library/run_context.h). `script` and the result may be NULL. */
+const struct pl_call_checker *pl_script_checker(const struct pl_script *script);
+
 #endif

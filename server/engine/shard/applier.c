@@ -135,15 +135,34 @@ static int set_changes(struct pl_shard *shard, const struct pl_batch *batch)
     return 0;
 }
 
+/* False: the entry is no scheduled call's. Who submits those is woken like a reader of streams. */
+static bool note_call(struct pl_shard *shard, struct pl_bytes key)
+{
+    const struct pl_tables *tables = pl_shard_catalog(shard)->tables;
+    struct pl_due_note note = { pl_expiry_key_second(key), pl_get_be32(key.data + PL_KEY_KIND_BYTES),
+                                pl_get_be16(key.data) };
+
+    for (uint32_t i = 0; i < PL_SCHEDULES_MAX; i++) {
+        if (tables->schedules[i] != NULL && tables->schedules[i]->expiry_id == note.expiry_id) {
+            shard->applier->streamed |= pl_due_notes_add(&shard->due_notes, note);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Tell the readers of streams, and the cursors of expiries, about a new entry. */
 static void note_put(struct pl_shard *shard, struct pl_bytes key)
 {
-    if (pl_expiry_is_in(key))
-        pl_maintenance_note_expiry(shard->maintenance, key);
-    else if (key.len > 2 && key.data[2] == PL_KIND_OWNER)
-        pl_shard_wake_stream_readers(shard); /* a partition may have left */
-    else
+    if (pl_expiry_is_in(key)) {
+        if (!note_call(shard, key))
+            pl_maintenance_note_expiry(shard->maintenance, key);
+    } else if (key.len > 2 && key.data[2] == PL_KIND_OWNER) {
+        pl_due_notes_lose(&shard->due_notes);
+        pl_shard_wake_stream_readers(shard); /* a partition may have left or come */
+    } else {
         shard->applier->streamed = pl_sequences_note(&shard->sequences, key) || shard->applier->streamed;
+    }
 }
 
 static void finish_applied_change(struct pl_shard *shard, const struct pl_batch *batch,

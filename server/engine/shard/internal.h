@@ -10,6 +10,7 @@
 #include "engine/execute/invalidations.h"
 #include "engine/execute/transact.h"
 #include "engine/records/counters.h"
+#include "engine/records/due_notes.h"
 #include "engine/shard/archive/stamps.h"
 #include "engine/shard/calls/direct_queue.h"
 #include "engine/shard/confirmation.h"
@@ -53,6 +54,7 @@ struct pl_shard {
     struct pl_inflight *inflight; /* what is appended but not applied yet */
     struct pl_head *heads;        /* one for each partition */
     struct pl_sequences sequences;
+    struct pl_due_notes due_notes;
     struct pl_counters *counters;
     struct pl_left_out *left_out;
     struct pl_invalidations *invalidations;

@@ -253,6 +253,23 @@ static int check_sessions(const struct pl_tables *tables, struct pl_reason *why)
     return 0;
 }
 
+static int check_schedules(const struct pl_tables *tables, struct pl_reason *why)
+{
+    for (uint32_t i = 0; i < tables->count; i++) {
+        const struct pl_table *table = tables->tables[i];
+        const struct pl_table *chosen =
+            table->is_schedule ? tables->schedules[table->keys.partition[0].type - PL_TYPE_S] : table;
+
+        if (chosen != table)
+            return pl_reason_set(why, PL_EINVALID,
+                                 "both %.*s and %.*s would hold the scheduled calls of one type of owner: "
+                                 "drop one, or define it without schedule",
+                                 (int)table->name.len, table->name.data, (int)chosen->name.len,
+                                 chosen->name.data);
+    }
+    return 0;
+}
+
 static int define_tables(struct pl_shard *shard, struct pl_script *script, const struct pl_logger *logger,
                          struct pl_catalog *next, struct pl_buf *change, struct pl_reason *why)
 {
@@ -276,6 +293,8 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, const
     next->features |= features_of_procedures(script);
     if (rc == 0)
         rc = check_sessions(next->tables, why);
+    if (rc == 0)
+        rc = check_schedules(next->tables, why);
     if (rc == 0 && pl_shard_check_space(shard) == 0)
         rc = pl_upgrade_renew_terms(script, logger, pl_shard_catalog(shard)->next_id, next, change);
     return rc != 0 ? rc

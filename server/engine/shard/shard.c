@@ -237,6 +237,7 @@ int pl_shard_open(const struct pl_shard_options *options, struct pl_shard **out,
 
     if (shard == NULL)
         return PL_ENOMEM;
+    pl_due_notes_init(&shard->due_notes);
     shard->options = *options;
     pl_engine_settings_complete(&shard->options.settings);
     if (shard->options.checkpoint_interval_ms == 0)
@@ -301,6 +302,11 @@ struct pl_vector_blocks *pl_shard_vector_blocks(struct pl_shard *shard)
 struct pl_invalidations *pl_shard_invalidations(struct pl_shard *shard)
 {
     return shard->invalidations;
+}
+
+struct pl_due_notes *pl_shard_due_notes(struct pl_shard *shard)
+{
+    return &shard->due_notes;
 }
 
 const struct pl_sequences *pl_shard_sequences(struct pl_shard *shard)
@@ -403,6 +409,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     pl_invalidations_free(shard->invalidations);
     pl_vector_blocks_free(shard->vector_blocks);
     pl_sequences_deinit(&shard->sequences);
+    pl_due_notes_deinit(&shard->due_notes);
     if (shard->options.shard_count != NULL)
         atomic_fetch_sub(shard->options.shard_count, 1);
     pl_tables_unref(shard->gap_watch.before_behind);

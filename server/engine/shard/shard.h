@@ -129,6 +129,7 @@ struct pl_store *pl_shard_store(struct pl_shard *shard);
 struct pl_state *pl_shard_state(struct pl_shard *shard);
 struct pl_counters *pl_shard_counters(struct pl_shard *shard);
 const struct pl_sequences *pl_shard_sequences(struct pl_shard *shard);
+struct pl_due_notes *pl_shard_due_notes(struct pl_shard *shard);
 struct pl_left_out *pl_shard_left_out(struct pl_shard *shard);
 struct pl_vector_blocks *pl_shard_vector_blocks(struct pl_shard *shard);  /* engine/vector/blocks.h */
 struct pl_text_copies *pl_shard_text_copies(struct pl_shard *shard);      /* engine/text/copies.h */

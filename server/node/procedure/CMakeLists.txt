@@ -2,6 +2,7 @@ add_library(pl_node_procedure STATIC
   call.c
   call_errands.c
   callers.c
+  due_item.c
   fetch.c
   guesses.c
   live_read.c

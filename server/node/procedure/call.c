@@ -11,6 +11,7 @@
 #include "model/attempt_deadline.h"
 #include "model/refusal.h"
 #include "node/procedure/callers.h"
+#include "node/procedure/due_item.h"
 #include "node/procedure/live_read.h"
 
 #include <xxhash.h>
@@ -181,9 +182,12 @@ static int call_named(struct run *run, struct pl_reason *why)
 {
     const struct pl_caller *caller = run->op->asked.caller;
     const struct pl_routine *routine;
-    int rc = pl_callers_find_routine(run->op, run->script, &run->arguments, &routine, why);
+    bool must_run = true;
+    int rc = pl_call_is_due(run->op) ? pl_due_item_take(caller->due, &run->db, &must_run) : 0;
 
-    if (rc != 0)
+    if (must_run)
+        rc = pl_callers_find_routine(run->op, run->script, &run->arguments, &routine, why);
+    if (rc != 0 || !must_run)
         return rc;
     pl_procedure_call_of(run->op)->has_begun = true;
     run->live.routine = routine;
@@ -288,7 +292,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const st
         .script = script,
         .runner = runner,
         .shared = &memory->shared,
-        .context.run_errand = run_errand,
+        .context = { .run_errand = run_errand, .checker = pl_script_checker(script) },
         .arguments = { .args = op->asked.item,
                        .arena = &op->arena,
                        .buf = &memory->scratch,

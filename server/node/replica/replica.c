@@ -154,6 +154,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .vector_blocks = pl_shard_vector_blocks(shard),
                                        .text_copies = pl_shard_text_copies(shard),
                                        .sequences = pl_shard_sequences(shard),
+                                       .due_notes = pl_shard_due_notes(shard),
                                        .lead = pl_shard_lead(shard),
                                        .locks = pl_shard_locks(shard),
                                        .may_lack_partitions = pl_shard_may_lack_partitions(shard),

@@ -51,6 +51,7 @@ struct pl_replica {
     struct pl_vector_blocks *vector_blocks;
     struct pl_text_copies *text_copies;
     const struct pl_sequences *sequences;
+    struct pl_due_notes *due_notes;
     const struct pl_lead *lead; /* NULL on a single server, as is the next */
     const struct pl_lock_table *locks;
     const atomic_bool *may_lack_partitions;

@@ -134,7 +134,7 @@ static void add_state(cJSON *to, const struct pl_description *d)
     pl_json_add_text(to, "state", table->origin.fill_id != 0 ? "restoring" : "active");
     pl_json_add_number(to, "created_ms", table->created_ms);
     add_counts(to, d->sizes[0]);
-    if (table->expiry_id != 0)
+    if (table->expiry_id != 0 && !table->is_schedule)
         add_ttl_state(pl_json_add_object(to, "ttl_state"), d);
     if (table->migration_count > 0 && table->backup.kind == PL_BACKUP_NONE)
         add_migrations(pl_json_add_object(to, "migration_state"), d);

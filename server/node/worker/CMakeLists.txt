@@ -3,6 +3,7 @@ add_library(pl_node_worker STATIC
   call_scheduler.c
   direct.c
   direct_executor.c
+  due_calls.c
   eager.c
   extra_workers.c
   jobs.c

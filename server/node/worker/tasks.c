@@ -2,8 +2,10 @@
 #include "node/worker/tasks.h"
 
 #include "base/timed_wait.h"
+#include "engine/records/due_notes.h"
 #include "node/stream/dead_letters.h"
 #include "node/task/http_client.h"
+#include "node/worker/due_calls.h"
 #include "node/worker/jobs.h"
 #include "node/worker/letter_request.h"
 
@@ -35,7 +37,9 @@ struct pl_tasks {
     bool has_skipped_deliveries;      /* because a job used up the last wait */
     bool runs_jobs;
     struct pl_jobs jobs;
+    struct pl_due_calls *due_calls;
     struct pl_trusted_clock *trust;
+    atomic_bool has_schedule; /* it stays set, since calls may be under way. It implies `has_tasks` */
     atomic_bool has_tasks, has_deliveries, stopping;
     pthread_t dispatcher;
     bool has_dispatcher;
@@ -104,9 +108,9 @@ static uint64_t dispatch_delivery(struct pl_tasks *tasks, uint64_t term)
     return POLL_MS;
 }
 
-static uint64_t dispatch(struct pl_tasks *tasks)
+static uint64_t dispatch_tasks(struct pl_tasks *tasks, uint64_t term)
 {
-    uint64_t term = lead_term(tasks), wait_ms = UINT64_MAX;
+    uint64_t wait_ms = UINT64_MAX;
 
     if (pl_wait_limit_is_reached(tasks->wait_limit))
         return wait_ms;
@@ -118,6 +122,16 @@ static uint64_t dispatch(struct pl_tasks *tasks)
     if (atomic_load(&tasks->has_deliveries) && !tasks->has_skipped_deliveries)
         wait_ms = sooner(wait_ms, dispatch_delivery(tasks, term));
     return wait_ms;
+}
+
+static uint64_t dispatch(struct pl_tasks *tasks)
+{
+    uint64_t term = lead_term(tasks), wait_ms = dispatch_tasks(tasks, term);
+
+    if (!atomic_load(&tasks->has_schedule))
+        return wait_ms;
+    return sooner(wait_ms, pl_due_calls_dispatch(tasks->due_calls,
+                                                 pl_trusted_clock_is_in_doubt(tasks->trust) ? 0 : term));
 }
 
 void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms)
@@ -187,7 +201,9 @@ static void *run_dispatcher(void *arg)
 
     pl_watcher_init(&watcher, tasks->options.attachments->watchers, wake_dispatcher, tasks);
     while (!atomic_load(&tasks->stopping)) {
-        set_watching(&watcher, &watch, atomic_load(&tasks->has_deliveries) && lead_term(tasks) != 0);
+        set_watching(&watcher, &watch,
+                     (atomic_load(&tasks->has_deliveries) || atomic_load(&tasks->has_schedule)) &&
+                         lead_term(tasks) != 0);
         pl_watcher_deliver(&watcher);
         sleep_for(tasks, dispatch(tasks));
     }
@@ -296,6 +312,7 @@ void pl_tasks_request(struct pl_tasks *tasks, struct pl_operation *op)
 void pl_tasks_replan_jobs(struct pl_tasks *tasks)
 {
     pl_jobs_replan(&tasks->jobs);
+    pl_due_notes_lose(tasks->options.attachments->replica->due_notes);
 }
 
 bool pl_tasks_hold_jobs(struct pl_tasks *tasks)
@@ -312,7 +329,15 @@ void pl_tasks_release_jobs(struct pl_tasks *tasks)
 bool pl_tasks_have_run_jobs(struct pl_tasks *tasks, int64_t wall_ms)
 {
     wake_dispatcher(tasks);
-    return pl_jobs_have_run(&tasks->jobs, wall_ms);
+    return pl_jobs_have_run(&tasks->jobs, wall_ms) &&
+           (!atomic_load(&tasks->has_schedule) || pl_due_calls_have_run(tasks->due_calls, wall_ms));
+}
+
+void pl_tasks_add_table_stats(struct pl_tasks *tasks, const struct pl_table *table, struct pl_span span,
+                              struct cJSON *json)
+{
+    if (tasks != NULL && table->is_schedule)
+        pl_due_calls_stats(tasks->due_calls, table, span, json);
 }
 
 int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json)
@@ -349,6 +374,8 @@ int pl_tasks_load(struct pl_tasks *tasks, const struct pl_script *script, struct
     if (tasks == NULL)
         return 0;
     out->has_deliveries = has_deliveries(script);
+    for (uint32_t i = 0; i < pl_script_table_count(script); i++)
+        out->has_schedule |= pl_script_definition(script, i)->is_schedule;
     rc = tasks->runs_jobs ? pl_job_list_add(script, tasks->options.settings, &out->jobs) : 0;
     if (rc != 0 || (out->jobs == NULL && !out->has_deliveries))
         return rc;
@@ -362,7 +389,9 @@ void pl_tasks_switch(struct pl_tasks *tasks, struct pl_task_modules *modules)
         return;
     pl_task_pool_switch(tasks->pool, modules->script);
     pl_jobs_switch(&tasks->jobs, modules->jobs);
-    atomic_store(&tasks->has_tasks, modules->script != NULL);
+    if (modules->has_schedule)
+        atomic_store(&tasks->has_schedule, true);
+    atomic_store(&tasks->has_tasks, modules->script != NULL || atomic_load(&tasks->has_schedule));
     atomic_store(&tasks->has_deliveries, modules->has_deliveries);
     wake_dispatcher(tasks);
     *modules = (struct pl_task_modules){ 0 };
@@ -387,11 +416,15 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     if (rc != 0)
         return rc;
     tasks = calloc(1, sizeof *tasks);
-    if (tasks == NULL || pl_task_pool_new(options, wake_dispatcher, tasks, &tasks->pool) != 0) {
+    if (tasks == NULL)
+        return PL_ENOMEM;
+    tasks->options = *options;
+    tasks->due_calls = pl_due_calls_new(&tasks->options, wake_dispatcher, tasks);
+    if (tasks->due_calls == NULL || pl_task_pool_new(options, wake_dispatcher, tasks, &tasks->pool) != 0) {
+        pl_due_calls_free(tasks->due_calls);
         free(tasks);
         return PL_ENOMEM;
     }
-    tasks->options = *options;
     tasks->triggers = triggers;
     tasks->wait_limit = pl_task_pool_wait_limit(tasks->pool);
     tasks->runs_jobs = runs_jobs;
@@ -404,8 +437,14 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
 
 int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, struct pl_trusted_clock *trust)
 {
+    struct pl_tables *tables = pl_replica_tables(tasks->options.attachments->replica);
     int rc;
 
+    if (pl_tables_have_schedule(tables)) { /* its module may have been removed */
+        atomic_store(&tasks->has_schedule, true);
+        atomic_store(&tasks->has_tasks, true);
+    }
+    pl_tables_unref(tables);
     tasks->trust = trust;
     pl_task_pool_start(tasks->pool, database_id);
     if (!tasks->options.threads)
@@ -424,6 +463,7 @@ void pl_tasks_stop(struct pl_tasks *tasks)
     if (tasks->has_dispatcher)
         pthread_join(tasks->dispatcher, NULL);
     tasks->has_dispatcher = false;
+    pl_due_calls_stop(tasks->due_calls);
     pl_task_pool_stop(tasks->pool);
 }
 
@@ -432,6 +472,7 @@ void pl_tasks_free(struct pl_tasks *tasks)
     if (tasks == NULL)
         return;
     pl_jobs_deinit(&tasks->jobs);
+    pl_due_calls_free(tasks->due_calls);
     pl_task_pool_free(tasks->pool);
     pthread_mutex_destroy(&tasks->lock);
     pthread_cond_destroy(&tasks->wake);

@@ -6,7 +6,7 @@
 #include "node/worker/triggers.h"
 
 /**
- * Decides when a group's tasks run: `deliver` triggers and, in group 0, jobs.
+ * Decides when a group's tasks run: `deliver` triggers and, in group 0, jobs. It also submits scheduled calls (due_calls.h).
  * The dispatcher thread runs no Lua and never
  * waits for the network, so a slow task delays no other.
  *
@@ -32,7 +32,7 @@ void pl_tasks_free(struct pl_tasks *tasks);
 struct pl_task_modules {
     struct pl_script *script;
     struct pl_job_entry *jobs;
-    bool has_deliveries;
+    bool has_deliveries, has_schedule;
 };
 void pl_task_modules_deinit(struct pl_task_modules *modules);
 
@@ -54,6 +54,10 @@ void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms);
 
 /** Add the jobs to the node's STATS. `tasks` may be NULL. PL_ENOMEM. */
 int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json);
+
+/** pl_due_calls_stats(), if the table is a schedule. `tasks` may be NULL. */
+void pl_tasks_add_table_stats(struct pl_tasks *tasks, const struct pl_table *table, struct pl_span span,
+                              struct cJSON *json);
 
 /** pl_jobs_report(). `tasks` may be NULL. */
 void pl_tasks_report_jobs(struct pl_tasks *tasks, struct cJSON *report);

@@ -12,7 +12,7 @@
  */
 #define PL_MARK_WITHOUT_ADMIN "\rwithout admin"
 
-/** It may do everything but put or update a session. */
+/** It may do everything but put or update a session or a scheduled call. */
 extern const struct pl_access_key pl_forwarded_key;
 
 /** `key` may be NULL. */

@@ -2,6 +2,7 @@
 #include "protocol/access/permission.h"
 
 #include "model/operation.h"
+#include "model/tables.h"
 #include "protocol/access/forwarded_key.h"
 
 #include <cjson/cJSON.h>
@@ -107,11 +108,21 @@ int pl_access_require(struct pl_access *access, enum pl_permission permission, s
 
 const struct pl_access_key pl_forwarded_key = { .id = { "(forwarded)", sizeof "(forwarded)" - 1 } };
 
+bool pl_access_is_guarded(const struct pl_tables *tables, struct pl_bytes name)
+{
+    const struct pl_table *table =
+        tables != NULL && (tables->sessions != NULL || pl_tables_have_schedule(tables))
+            ? pl_tables_find(tables, name)
+            : NULL;
+
+    return table != NULL && (table->holds_sessions || table->is_schedule);
+}
+
 int pl_access_require_put(struct pl_access *access, struct pl_bytes table)
 {
     int rc;
 
-    if (access->sessions.len == 0 || !pl_bytes_equal(table, access->sessions))
+    if (!pl_access_is_guarded(access->tables, table))
         return 0;
     rc = pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
     return access->key == &pl_forwarded_key ? PL_EDENIED : rc;

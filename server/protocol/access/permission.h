@@ -5,13 +5,14 @@
 #include "protocol/access/access_key.h"
 
 struct pl_operation;
+struct pl_tables;
 
 /**
  * What an access key may do. Each protocol lists what a request needs (pl_line_authorize(), dynamo/authorize.h), and
  * pl_access_require() decides.
  *
  * A decision depends only on the request and the key, never on the tables. So the node that has the client makes it, and
- * it holds wherever the request then runs. The one exception is the table of sessions (forwarded_key.h).
+ * it holds wherever the request then runs. The exceptions are the tables of sessions and scheduled calls (forwarded_key.h).
  */
 enum pl_permission {
     PL_PERMISSION_UNKNOWN = 0, /* what a request without a rule needs. No grant allows it */
@@ -43,8 +44,7 @@ bool pl_key_may(const struct pl_access_key *key, enum pl_permission permission, 
 /** The decision about one request. It starts as zeroes and a key. */
 struct pl_access {
     const struct pl_access_key *key;
-    struct pl_bytes
-        sessions; /* the name of the table that holds them, during the decision; empty: none does */
+    const struct pl_tables *tables; /* during the decision, for pl_access_require_put(). May be NULL */
     /* After a refusal, what the key lacks. Otherwise the last PL_PERMISSION_ADMIN that was needed, if any. */
     enum pl_permission permission;
     struct pl_bytes name; /* lives as long as the request */
@@ -53,8 +53,11 @@ struct pl_access {
 /** The request needs `permission` on a table or procedure. 0 or PL_EDENIED. */
 int pl_access_require(struct pl_access *access, enum pl_permission permission, struct pl_bytes name);
 
-/** The request puts or updates an item of `table`. In the table of sessions that signs somebody in, so it needs `admin` on all. */
+/** The request puts or updates an item of `table`. That needs `admin` on all if it signs somebody in, or schedules a call. */
 int pl_access_require_put(struct pl_access *access, struct pl_bytes table);
+
+/** True for a table for which that is so. `tables` may be NULL. */
+bool pl_access_is_guarded(const struct pl_tables *tables, struct pl_bytes table);
 
 /** Require all that an operation and its children need. PL_EDENIED; PL_ENOMEM. */
 int pl_access_require_operation(struct pl_access *access, struct pl_operation *op);

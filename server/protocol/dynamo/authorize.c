@@ -140,7 +140,8 @@ static int batch(struct pl_dynamo_request *request, enum pl_permission permissio
 
     for (; at != NULL && rc == 0; at = at->next) {
         rc = require(request, permission, at->name);
-        if (rc == 0 && permission == PL_PERMISSION_WRITE && request->access.sessions.len > 0 && has_put(at))
+        if (rc == 0 && permission == PL_PERMISSION_WRITE &&
+            pl_access_is_guarded(request->access.tables, name_of(at->name)) && has_put(at))
             rc = pl_access_require_put(&request->access, name_of(at->name));
     }
     return rc;
@@ -245,11 +246,9 @@ static const struct rule {
 int pl_dynamo_authorize(struct pl_dynamo_request *request)
 {
     const struct rule *rule = &rules[request->call_index];
-    const struct pl_tables *tables = request->context->tables;
     int rc;
 
-    request->access.sessions =
-        tables != NULL && tables->sessions != NULL ? tables->sessions->name : pl_str("");
+    request->access.tables = request->context->tables;
     rc = rule->require(request, rule->permission);
     request->verdict = rc == 0            ? PL_DYNAMO_ALLOWED
                        : rc == PL_EDENIED ? PL_DYNAMO_DENIED

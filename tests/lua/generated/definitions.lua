@@ -151,6 +151,7 @@ end
 
 local TABLE = {
   sessions = own "false", -- it would fix the keys, so only the module of suite.lua has it
+  schedule = own "false", -- the same goes for this one
   attach = function(t) return t.id == 2 and "true" end,
   partition_key = always(own '"P:S"'),
   sort_key = always(own '"N:N"'),

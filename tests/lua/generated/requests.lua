@@ -174,6 +174,8 @@ local METHODS = {
     return see(("run.may_call and assert(%s) or %s"):format(request("call", {}, '"echo"', args), args))
   end,
   open_session = 'see(not run.is_transaction and 48 or #db:open_session("ann", 60))', -- a client lacks it
+  schedule = 'see(not run.is_transaction and "k" or db:schedule("echo", {}, { owner = "o", key = "k", at = 9e10 }))',
+  unschedule = 'see(not run.is_transaction or db:unschedule("echo", { owner = "o", key = "k" }))',
   wait = "if run.may_wait then db:wait() end",
 }
 

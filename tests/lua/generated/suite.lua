@@ -47,6 +47,7 @@ local FILES = {
     ByG = { partition_key = "G:S", sort_key = "N:N" },
     ByText = { text = { P = 2, G = 1, Tags = 1 }, filters = { "G:S", "V:N" } },
     Near = { vector = "At", dimensions = 2, distance = "euclidean", filters = { "G:S", "V:N" } } } }]],
+  ["calls.lua"] = 'return { table = "Calls", partition_key = "Owner:S", schedule = true }',
   ["sessions.lua"] = 'return { table = "Sessions", sessions = true }',
   ["notes.lua"] = [[return { table = "Notes", partition_key = "Key:S",
     procedures = { echo = function(_, args) return args end } }]],

@@ -14,6 +14,7 @@ local WITHOUT_ROW = {
   ["the rows of backlogs depend on it, because their records are still retried after a day"] = "--stream-retention-ms",
   ["it is a column"] = "--hold",
   ["it fixes a table's keys, so scripts/callers_spec.lua tries it with a restart, a reload and a restore"] = "sessions",
+  ["the same goes for this one, and scripts/schedule_spec.lua"] = "schedule",
 }
 
 local WITHOUT_COLUMN = {

@@ -6,6 +6,7 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/diagnostics/rules.h"
 #include "engine/script/library/bind_caller.h"
+#include "engine/script/library/bind_schedule.h"
 #include "engine/script/modules/source.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_number.h"
@@ -318,6 +319,21 @@ static int open_session(lua_State *L)
                                   pl_clock_latest_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))));
 }
 
+static int schedule(lua_State *L)
+{
+    const struct pl_db_callbacks *callbacks = check_db(L, 1)->callbacks;
+
+    return pl_schedule_add(L, callbacks->tables == NULL ? NULL : callbacks->tables(callbacks->state),
+                           pl_clock_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))));
+}
+
+static int unschedule(lua_State *L)
+{
+    const struct pl_db_callbacks *callbacks = check_db(L, 1)->callbacks;
+
+    return pl_schedule_remove(L, callbacks->tables == NULL ? NULL : callbacks->tables(callbacks->state));
+}
+
 void pl_bind_db_open(lua_State *L)
 {
     pl_call_engine_set(L, &engine);
@@ -331,6 +347,10 @@ void pl_bind_db_open(lua_State *L)
     lua_setfield(L, -2, "wait");
     lua_pushcfunction(L, open_session);
     lua_setfield(L, -2, "open_session");
+    lua_pushcfunction(L, schedule);
+    lua_setfield(L, -2, "schedule");
+    lua_pushcfunction(L, unschedule);
+    lua_setfield(L, -2, "unschedule");
     pl_db_guard_methods(L);
     lua_setfield(L, -2, "__index");
     lua_pushboolean(L, 0);

@@ -21,4 +21,14 @@ int pl_call_eval(lua_State *L);
 /** db:get, but it returns its failure without `on_failure` too. */
 int pl_call_get_in_pipeline(lua_State *L);
 
+/** One of pl_item_methods, for another method to call directly, so that its errors name the script's line. */
+static inline lua_CFunction pl_item_method(const char *name)
+{
+    const luaL_Reg *method = pl_item_methods;
+
+    while (strcmp(method->name, name) != 0)
+        method++;
+    return method->func;
+}
+
 #endif

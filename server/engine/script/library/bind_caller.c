@@ -56,16 +56,6 @@ static lua_Integer check_end(lua_State *L, int64_t now_ms)
     return (lua_Integer)ceil((lua_Number)now_ms / 1000 + seconds);
 }
 
-/* It is called directly, so that its errors name the script's line. */
-static lua_CFunction find_put(void)
-{
-    const luaL_Reg *method = pl_item_methods;
-
-    while (strcmp(method->name, "put") != 0)
-        method++;
-    return method->func;
-}
-
 int pl_caller_open_session(lua_State *L, const struct pl_tables *tables, int64_t now_ms)
 {
     struct pl_new_session session;
@@ -92,7 +82,7 @@ int pl_caller_open_session(lua_State *L, const struct pl_tables *tables, int64_t
         lua_replace(L, ITEM);
         lua_pushlstring(L, tables->sessions->name.data, tables->sessions->name.len);
         lua_replace(L, TABLE);
-        results = find_put()(L);
+        results = pl_item_method("put")(L);
         if (results != 1)
             return results;
     }

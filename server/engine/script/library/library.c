@@ -258,6 +258,11 @@ static const luaL_Reg members[] = {
     { NULL, NULL },
 };
 
+void pl_library_push_id(lua_State *L)
+{
+    id(L);
+}
+
 void pl_library_push(lua_State *L, lua_CFunction setting)
 {
     luaL_newlib(L, members);

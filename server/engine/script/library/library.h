@@ -10,4 +10,7 @@
  */
 void pl_library_push(lua_State *L, lua_CFunction setting);
 
+/** Push a perilune.id(). */
+void pl_library_push_id(lua_State *L);
+
 #endif

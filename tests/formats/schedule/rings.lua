@@ -1,0 +1,1 @@
+return { table = "Rings", partition_key = "Id:S" }
