@@ -56,7 +56,8 @@ static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
     bool leads = pl_lead_term(pl_shard_lead(shard)) != 0;
 
     pl_triggers_await_modules(host->triggers, !pl_shard_has_modules(shard));
-    if (leads && pl_triggers_are_defined(host->triggers))
+    if (leads &&
+        (pl_triggers_are_defined(host->triggers) || pl_tables_have_schedule(pl_shard_catalog(shard)->tables)))
         (void)pl_host_start_triggers(host); /* the next turn tries again */
 }
 

@@ -43,6 +43,7 @@ for (const [place, start] of Object.entries(PLACES)) {
   it(`lets a writer only delete sessions, at ${place}`, async (t) => {
     const folder = makeFolder({ writer: "write=* admin=Sessions", admin: "admin=*" });
     writeFileSync(join(folder.path, "tables", "sessions.lua"), 'return { table = "Sessions", sessions = true }');
+    writeFileSync(join(folder.path, "tables", "calls.lua"), 'return { table = "Calls", partition_key = "Owner:S", schedule = true }');
     const server = await start(folder.flags);
     const [writer, admin] = [await signIn(server, "writer"), await signIn(server, "admin")];
     t.after(async () => {
@@ -56,6 +57,8 @@ for (const [place, start] of Object.entries(PLACES)) {
       await assert.rejects(writer.call(name, input), { name: "AccessDeniedException" }, name);
       await admin.call(name, input);
     }
+    assert.match(await writer.ask('PUT Calls {"Owner":"ann","Call":"any/k"}'), /^ERR AccessDeniedException/);
+    await assert.rejects(writer.call("PutItem", { TableName: "Calls", Item: { Owner: { S: "ann" }, Call: { S: "any/k" } } }), { name: "AccessDeniedException" });
     const put = 'PUT Sessions {"Caller":"ann","Session":"s"}';
     assert.match(await writer.ask(put), /^ERR AccessDeniedException/);
     assert.equal(await admin.ask(put), "OK");
