@@ -1,5 +1,5 @@
---- Chains of scheduled calls on a ring, while its nodes are killed and its partitions move. Each step takes effect once,
--- and none early.
+--- Chains of scheduled calls on a ring, while its nodes are killed and its partitions move. Each step takes effect
+-- once, and none early.
 local cluster = require "cluster"
 local ring = require "ring"
 local scratch = require "scratch"
@@ -53,6 +53,7 @@ describe(("scheduled calls on a ring (PL_SEED=%d) #direct"):format(SEED), functi
       return done and done.count == 2 * OWNERS, done
     end)
     assert.are.equal(0, cluster.ask("n1", "COUNT Calls CONSISTENT").count)
-    assert.are.equal(0, cluster.ask("n1", ("COUNT Done FILTER Steps <> %d OR Early > 0 CONSISTENT"):format(STEPS)).count)
+    local wrong = ("COUNT Done FILTER Steps <> %d OR Early > 0 CONSISTENT"):format(STEPS)
+    assert.are.equal(0, cluster.ask("n1", wrong).count)
   end)
 end)
