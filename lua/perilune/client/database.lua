@@ -251,6 +251,8 @@ for name, instead in next, {
   define = "put a module into its scripts directory",
   open_session = "call a procedure that opens the session",
   request = "send the request to its gateway",
+  schedule = "call a procedure that schedules the call",
+  unschedule = "call a procedure that cancels the call",
 } do
   Database[name] = function()
     error(("%s: only an embedded database has this method: for a server, %s"):format(name, instead), 2)
