@@ -96,6 +96,9 @@ static void note_modules(struct pl_public_port *port, struct pl_cluster *cluster
     pl_cluster_roster(cluster, &roster);
     if (pl_module_watch_running_hash(&roster) != 0)
         port->modules_hash = pl_module_watch_running_hash(&roster);
+    for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
+        if (node->reloaded_ms > port->reloaded_ms)
+            port->reloaded_ms = node->reloaded_ms;
 }
 
 void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *config,
@@ -109,6 +112,7 @@ void pl_public_port_tick(struct pl_public_port *port, const struct pl_config *co
         port->files_stamp = pl_public_files_stamp(config->server.gateway_files);
     if (cluster != NULL)
         note_modules(port, cluster);
-    if (port->files_stamp != before.files_stamp || port->modules_hash != before.modules_hash)
+    if (port->files_stamp != before.files_stamp || port->modules_hash != before.modules_hash ||
+        port->reloaded_ms != before.reloaded_ms)
         pl_public_port_reload(port, logger);
 }

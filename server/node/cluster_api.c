@@ -185,6 +185,7 @@ struct pl_node_standing pl_node_standing(struct pl_node *node)
         (void)pl_disk_free_bytes(&node->disk, pl_datadir_path(node->dir), &standing.disk_free_bytes, NULL);
     }
     pl_host_release(host);
+    standing.reloaded_ms = atomic_load(&node->reloaded_ms);
     standing.damaged = standing.damaged || pl_node_is_corrupt(node);
     standing.features |= pl_datadir_features(node->dir);
     standing.features &= ~(pl_feature_set)PL_FEATURE_COMPRESSION; /* no other node needs it */

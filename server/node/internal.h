@@ -60,6 +60,7 @@ struct pl_node {
     struct pl_instance instance; /* under `lock`; with its age at `instance_ms`, which is monotonic */
     uint64_t instance_ms;
     uint64_t device, inode;      /* of the data directory */
+    _Atomic int64_t reloaded_ms; /* see struct pl_node_standing */
     _Atomic uint64_t files_hash; /* of `--scripts` at the start or the last reload; 0: it was not read */
     struct pl_script_log *script_log;
     struct pl_script_settings *script_settings; /* of all the node's scripts, on any thread; NULL: none */

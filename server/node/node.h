@@ -51,6 +51,8 @@ struct pl_node_roster {
     int (*compare)(void *state, struct pl_replica_comparison *comparison);
     /** See pl_node_find_reload_target(). */
     uint16_t (*find_reload_target)(void *state);
+    /** True if the releases of all connected nodes have these features, enabled or not. */
+    bool (*all_support)(void *state, pl_feature_set features);
     void *state;
 };
 
@@ -204,6 +206,7 @@ struct pl_node_standing {
     bool full;                 /* puts find no room here */
     bool damaged;              /* its store or journal has failed */
     bool lacks_modules;        /* it cannot load those of the catalog */
+    int64_t reloaded_ms;       /* when it has last done a reload as the leader; 0: never */
     uint64_t modules_hash;     /* pl_pack_hash() of the modules in the catalog; 0: it has none */
     struct pl_copy_progress copying;
     uint64_t applied_entry, last_entry;
@@ -305,7 +308,7 @@ int pl_node_neighbours(struct pl_node *node, struct pl_buf *out, struct pl_reaso
 void pl_node_end_triggers(struct pl_node *node);
 /** Set the memory for the reads that all calls have fetched ahead. At first there is no limit. */
 void pl_node_limit_fetches(struct pl_node *node, size_t bytes);
-/** The features that the data directory has recorded. Any thread. */
+/** The features that the data directory has recorded. A spare records none of the catalog's. Any thread. */
 pl_feature_set pl_node_features(const struct pl_node *node);
 
 /** Set the memory that running searches may hold together. */

@@ -14,7 +14,7 @@
 enum { ELECTION_MS_MAX = 3000, ELECTION_STEP_MS = 10 };
 
 /*
- * With PL_FEATURE_RELEASE_8, a set that is sent to the leader may follow the history of its files. No packed set begins like that:
+ * A set that is sent to a leader of 0.8.0 or later may follow the history of its files. No packed set begins like that:
  *
  *     ff ▸ modified_ms u64 ▸ previous_hash u64 ▸ the packed set
  */
@@ -49,11 +49,14 @@ static void free_reload(struct reload *reload)
     free(reload);
 }
 
+/* A spare does not know which features are enabled, so the releases of the other nodes decide. */
 static struct pl_bytes pack_for_leader(struct reload *reload)
 {
+    const struct pl_node_roster *roster = &reload->node->cluster.roster;
     struct pl_buf *out = &reload->report;
 
-    if (!reload->has_history || (pl_node_features(reload->node) & PL_FEATURE_RELEASE_8) == 0)
+    if (!reload->has_history ||
+        (roster->all_support != NULL && !roster->all_support(roster->state, PL_FEATURE_RELEASE_8)))
         return pl_buf_view(&reload->scripts.packed);
     pl_buf_clear(out);
     pl_fields_put(out, WITH_HISTORY, 1);
@@ -89,8 +92,10 @@ static void finish_reload(struct pl_attachment_job *job)
     struct reload *reload = pl_container_of(job, struct reload, job);
     struct pl_bytes answer = pl_buf_view(&reload->report);
 
-    if (reload->op.reply.rc == 0 && !reload->only_checks)
+    if (reload->op.reply.rc == 0 && !reload->only_checks) {
         pl_host_warn_of_missing_modules(reload->host);
+        atomic_store(&reload->node->reloaded_ms, pl_clock_wall_ms(&reload->node->options.clock));
+    }
     if (reload->op.reply.rc == PL_ENOTLEADER) {
         pl_node_tell_leader(reload->node, pl_operation_why(&reload->op));
         answer = pack_for_leader(reload);

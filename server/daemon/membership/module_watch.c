@@ -38,6 +38,8 @@ void pl_module_watch_hear(struct pl_roster_node *from, struct pl_bytes payload, 
 {
     if (payload.len >= HASH_BYTES && payload.data[0] == PL_ROLL_CALL_MODULES)
         from->modules_hash = pl_get_le64(payload.data + 1);
+    if (payload.len >= HASH_BYTES + 8 && payload.data[0] == PL_ROLL_CALL_MODULES)
+        from->reloaded_ms = (int64_t)pl_get_le64(payload.data + HASH_BYTES);
     if (payload.len > HASH_BYTES && payload.data[0] == PL_ROLL_CALL_MODULE_FILES)
         from->files = (struct pl_module_files){ .hash = pl_get_le64(payload.data + 1),
                                                 .is_superseded = payload.data[HASH_BYTES] != 0,
@@ -53,11 +55,12 @@ static void send_hashes(const struct pl_module_watch *watch, const struct pl_ros
                         struct pl_peers *peers)
 {
     char files[HASH_BYTES + 1] = { PL_ROLL_CALL_MODULE_FILES },
-                            modules[HASH_BYTES] = { PL_ROLL_CALL_MODULES };
+                            modules[HASH_BYTES + 8] = { PL_ROLL_CALL_MODULES };
 
     pl_put_le64(files + 1, watch->own.hash);
     files[HASH_BYTES] = (char)watch->own.is_superseded;
     pl_put_le64(modules + 1, roster->standing.modules_hash);
+    pl_put_le64(modules + HASH_BYTES, (uint64_t)roster->standing.reloaded_ms);
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++) {
         if (!pl_roll_call_reaches(to))
             continue;

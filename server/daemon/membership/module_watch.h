@@ -15,7 +15,7 @@
  * releases ignore. So such a node, like one without --scripts, never agrees.
  *
  *     MODULE_FILES   hash of the files u64, is_superseded u8 (struct pl_module_files)
- *     MODULES        hash of the cluster's modules u64
+ *     MODULES        hash of the cluster's modules u64, reloaded_ms u64 (struct pl_node_standing), which 0.7.0 leaves out
  *
  * Begin with zeroes. Called on the main thread, unless a function says otherwise.
  */

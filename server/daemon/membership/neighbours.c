@@ -139,6 +139,18 @@ static bool allows_vote(void *state, uint16_t group, struct pl_log_end end)
 
 /* ---- features --------------------------------------------------------------------------------------- */
 
+static bool all_support(void *state, pl_feature_set features)
+{
+    struct pl_neighbours *neighbours = state;
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = neighbours->peers == NULL ? 0 : pl_peers_list(neighbours->peers, links);
+
+    for (const struct pl_peer_status *link = links; link < links + count; link++)
+        if (link->connected && pl_gate_find_unsupported(&link->hello, features) != NULL)
+            return false;
+    return true;
+}
+
 /* A member that is down blocks the feature too, because it may come back with an older release. */
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
                                  const struct pl_members *members, pl_feature_set features,
@@ -213,6 +225,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
                                               .command = run_command,
                                               .compare = compare,
                                               .find_reload_target = find_reload_target,
+                                              .all_support = all_support,
                                               .state = neighbours };
 }
 

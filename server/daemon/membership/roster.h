@@ -73,6 +73,7 @@ struct pl_roster_node {
 
     /* Kept by module_watch.c. */
     uint64_t modules_hash; /* of the cluster's modules, as it last told them as the leader */
+    int64_t reloaded_ms;   /* which it has told with that hash (struct pl_node_standing) */
     struct pl_module_files {
         uint64_t hash;      /* of its --scripts; 0: they cannot be read */
         bool is_superseded; /* the cluster has run these files, and has then got others */

@@ -62,13 +62,13 @@ describe("the gateway's files", () => {
     assert.equal(await shown(server), "2");
   });
 
-  it("follow new modules at every node of a ring, also at one without data", async (t) => {
+  it("follow a reload at every node of a ring, also at one without data, and without a new module", async (t) => {
     const folder = folderWith({ a: "1" }), scripts = folderWith({ "a.lua": 'return { table = "Things", partition_key = "Id:S" }\n' });
     const ring = await startSpare([...GATEWAY_FLAGS, "--scripts", scripts, "--gateway-files", folder]);
     t.after(() => ring.stop());
-    for (const version of ["2", "3"]) {
+    for (const version of ["2", "3", "4"]) {
       writeFileSync(`${folder}/a`, version);
-      appendFileSync(`${scripts}/a.lua`, `-- ${version}\n`);
+      if (version !== "3") appendFileSync(`${scripts}/a.lua`, `-- ${version}\n`);
       const line = await openLine(ring.nodes[0].line);
       assert.match(await line.ask("RELOAD").finally(() => line.close()), /^OK/);
       for (const node of ring.nodes) await eventually(async () => (await web(withGateway(node), "/a")).body === version);

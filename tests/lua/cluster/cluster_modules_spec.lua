@@ -85,6 +85,18 @@ describe("the Lua modules of a cluster", function()
     is_in_force "first"
   end)
 
+  it("do not go back to the outdated files of a spare", function()
+    local nodes = trio.open(modules "first")
+    trio.start("n4", { "--join", nodes.n1.peer, "--scripts", trio.write_modules("n4", modules "first") })
+    must("TABLES", "n4")
+    trio.write_modules("n1", modules "second")
+    must("RELOAD", "n1")
+    says(trio.ask("RELOAD", "n4").error, "send RELOAD FORCE")
+    is_in_force "second"
+    must("RELOAD FORCE", "n4")
+    is_in_force "first"
+  end)
+
   it("stay when a node starts with other files or with wrong ones, and at SIGHUP", function()
     local nodes = trio.open(modules "first")
     for _, name in ipairs(trio.names) do cluster.kill(name) end
