@@ -20,6 +20,20 @@ local reads = {
   transact = function(db) return db:transact { { get = "Users", key = key() } }[1] end,
   returned = function(db) return db:update("Users", key(), { set = { Team = "t" } }, { returns = "ALL_NEW" }) end,
 }
+local User = { __index = { greet = print } }
+local dresses = {
+  class = function(user) return setmetatable(user, User) end,
+  no_class = function(user) return setmetatable(setmetatable(user, User), nil) end,
+  map = perilune.map,
+  class_of_copy = function(user) return setmetatable(perilune.copy(user), User) end,
+  copy_of_class = function(user) return perilune.copy(setmetatable(user, User)) end,
+  pairs_of_class = function(user) return copy(setmetatable(user, User)) end,
+  next = function(user)
+    local made = {}
+    for name, value in next, user do made[name] = value end
+    return made
+  end,
+}
 return { table = "Users", partition_key = "Id:S", stream = "new_image",
   indexes = { ByTeam = { partition_key = "Team:S" },
     Unseen = { partition_key = "K:S", project = function(user) return not user.Seen and { K = "k" } end } },
@@ -35,6 +49,11 @@ return { table = "Users", partition_key = "Id:S", stream = "new_image",
       assert(args.extra == perilune.null)
       db:put("Users", args.copies and copy(user) or user)
       return user
+    end,
+    dressed = function(db, args)
+      local user = dresses[args.dress](reads.get(db))
+      user.Team = "u"
+      db:put("Users", user)
     end,
     strip = function(db)
       local user, count = reads.get(db), 0
@@ -66,6 +85,14 @@ describe("a null in an attribute that the table does not declare", function()
         assert.are.same(EVE, assert(db:call("back", { read = read, copies = copies, extra = null })))
         assert.are.same(EVE, db:get("Users", { Id = "eve" }))
       end
+    end)
+  end
+
+  for _, dress in ipairs { "class", "no_class", "map", "class_of_copy", "copy_of_class", "pairs_of_class", "next" } do
+    it(("stays in an item that goes through %s"):format(dress), function()
+      assert(db:call("dressed", { dress = dress }))
+      local stored = db:get("Users", { Id = "eve" })
+      assert.are.same({ "u", null }, { stored.Team, stored.Seen })
     end)
   end
 

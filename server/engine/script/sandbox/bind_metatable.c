@@ -7,6 +7,7 @@
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_item.h"
 #include "engine/script/values/bind_record.h"
+#include "engine/script/values/bind_stored.h"
 #include "engine/script/values/bind_value.h"
 
 #include <lauxlib.h>
@@ -123,7 +124,9 @@ static int set_metatable(lua_State *L)
     if (type == LUA_TTABLE)
         check_fields(L);
     lua_settop(L, 2);
-    lua_setmetatable(L, 1);
+    if (type == LUA_TTABLE || !pl_stored_reset_metatable(L, 1))
+        lua_setmetatable(L, 1);
+    lua_settop(L, 1);
     return 1;
 }
 

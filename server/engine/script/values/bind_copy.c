@@ -4,6 +4,7 @@
 #include "engine/script/sandbox/globals.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_item.h"
+#include "engine/script/values/bind_stored.h"
 
 #include <lauxlib.h>
 
@@ -57,8 +58,10 @@ int pl_copy(lua_State *L)
             lua_insert(L, -2);
             lua_rawset(L, COPY);
         }
-        if (lua_getmetatable(L, ORIGINAL))
+        if (lua_getmetatable(L, ORIGINAL)) {
             lua_setmetatable(L, COPY);
+            pl_stored_pass_on(L, ORIGINAL, COPY);
+        }
         lua_settop(L, RESULT);
     }
     return 1;

@@ -612,17 +612,25 @@ static int base_next(lua_State *L)
 {
     if (lua_isnoneornil(L, 2))
         pl_globals_reveal(L, 1);
-    return lua_istable(L, 1) && pl_library_proxy_is(L, 1) ? pl_library_proxy_next(L) : next_in_any(L);
+    if (!lua_istable(L, 1))
+        return next_in_any(L);
+    return pl_library_proxy_is(L, 1)    ? pl_library_proxy_next(L)
+           : pl_stored_is_adapted(L, 1) ? pl_stored_next(L)
+                                        : next_in_any(L);
 }
 
 /* Libraries such as luafun keep the iterator of pairs({}), and use it for every table. */
 static int base_pairs(lua_State *L)
 {
     luaL_checkany(L, 1);
-    if (luaL_getmetafield(L, 1, "__pairs") != LUA_TNIL) {
-        lua_pushvalue(L, 1);
-        lua_call(L, 1, 3);
-        return 3;
+    if (lua_getmetatable(L, 1)) {
+        if (luaL_getmetafield(L, 1, "__pairs") != LUA_TNIL) {
+            lua_pushvalue(L, 1);
+            lua_call(L, 1, 3);
+            return 3;
+        }
+        if (pl_stored_is_adapted(L, 1))
+            return pl_stored_pairs(L);
     }
     lua_pushcfunction(L, next_in_any);
     lua_pushvalue(L, 1);

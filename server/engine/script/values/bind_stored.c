@@ -2,6 +2,7 @@
 #include "engine/script/values/bind_stored.h"
 
 #include "engine/script/diagnostics/rules.h"
+#include "engine/script/sandbox/metafields.h"
 #include "engine/script/sandbox/sandbox.h"
 #include "engine/script/values/bind_contents.h"
 #include "engine/script/values/bind_value.h"
@@ -12,6 +13,52 @@ enum { STACK_SLOTS = 8 };
 
 /* In the metatable of an adapted item: a table whose keys are the hidden names. Its values say whether `pairs` gives the null. */
 static const char nulls_key;
+
+/*
+ * In the registry, with items as their weak keys: the same names, for an item that gets another metatable, and the copy that a
+ * loop with `next` walks.
+ */
+static const char owners_key, walks_key;
+
+static void push_weak_table(lua_State *L, const char *key)
+{
+    luaL_checkstack(L, STACK_SLOTS, NULL);
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, key) != LUA_TNIL)
+        return;
+    lua_pop(L, 1);
+    lua_newtable(L);
+    lua_createtable(L, 0, 1);
+    lua_pushliteral(L, "k");
+    pl_metafields_set(L, PL_METAFIELD_MODE);
+    lua_setmetatable(L, -2);
+    lua_pushvalue(L, -1);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, key);
+}
+
+/* Store the value on top of the stack for `item`, and leave it there. */
+static void remember(lua_State *L, const char *key, int item)
+{
+    push_weak_table(L, key);
+    lua_pushvalue(L, item);
+    lua_pushvalue(L, -3);
+    lua_rawset(L, -3);
+    lua_pop(L, 1);
+}
+
+/* Here and below: nothing is pushed if it returns false. */
+static bool push_remembered(lua_State *L, const char *key, int item)
+{
+    item = lua_absindex(L, item);
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, key) != LUA_TNIL) {
+        lua_pushvalue(L, item);
+        lua_rawget(L, -2);
+        lua_remove(L, -2);
+    }
+    if (!lua_isnil(L, -1))
+        return true;
+    lua_pop(L, 1);
+    return false;
+}
 
 bool pl_stored_hides_all_nulls(struct pl_sandbox *sandbox)
 {
@@ -37,36 +84,37 @@ static int read_absent(lua_State *L)
     return 0;
 }
 
-/* Pushes nothing if it returns false. */
 static bool push_hidden_names(lua_State *L, int index)
 {
     if (!lua_getmetatable(L, index))
         return false;
     if (lua_rawgetp(L, -1, &nulls_key) == LUA_TNIL) {
         lua_pop(L, 2);
-        return false;
+        return push_remembered(L, &owners_key, index);
     }
     lua_remove(L, -2);
     return true;
 }
 
-/* The upvalue is a copy of the item with its nulls. So the walk goes on in the same order, whatever is assigned to those. */
-static int next_attribute(lua_State *L)
+/* `whole` is a copy of the item with its nulls. So the walk goes on in the same order, whatever is assigned to those. */
+static int next_in_copy(lua_State *L, int whole)
 {
-    enum { ITEM = 1, NAME };
+    enum { ITEM = 1, NAME, WHOLE, KEY };
 
-    luaL_checktype(L, ITEM, LUA_TTABLE);
-    for (lua_settop(L, NAME); lua_next(L, lua_upvalueindex(1)) != 0; lua_settop(L, NAME)) {
-        lua_copy(L, NAME, -1);
+    lua_pushvalue(L, whole);
+    lua_copy(L, -1, WHOLE);
+    lua_settop(L, WHOLE);
+    for (lua_pushvalue(L, NAME); lua_next(L, WHOLE) != 0; lua_settop(L, KEY)) {
+        lua_copy(L, KEY, -1);
         if (lua_rawget(L, ITEM) != LUA_TNIL)
             return 2;
         if (!push_hidden_names(L, ITEM))
             continue;
-        lua_pushvalue(L, NAME);
+        lua_pushvalue(L, KEY);
         lua_rawget(L, -2);
         if (!lua_toboolean(L, -1))
             continue;
-        lua_settop(L, NAME);
+        lua_settop(L, KEY);
         pl_null_push(L);
         return 2;
     }
@@ -74,14 +122,30 @@ static int next_attribute(lua_State *L)
     return 1;
 }
 
-static int walk_attributes(lua_State *L)
+static int next_attribute(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    lua_settop(L, 2);
+    return next_in_copy(L, lua_upvalueindex(1));
+}
+
+int pl_stored_next(lua_State *L)
+{
+    lua_settop(L, 2);
+    if ((lua_isnil(L, 2) || !push_remembered(L, &walks_key, 1)) && pl_stored_push_with_nulls(L, 1))
+        remember(L, &walks_key, 1);
+    return next_in_copy(L, -1);
+}
+
+int pl_stored_pairs(lua_State *L)
 {
     luaL_checktype(L, 1, LUA_TTABLE);
     if (!pl_stored_push_with_nulls(L, 1))
         lua_pushvalue(L, 1);
     lua_pushcclosure(L, next_attribute, 1);
     lua_pushvalue(L, 1);
-    return 2;
+    lua_pushnil(L);
+    return 3;
 }
 
 static int assign(lua_State *L);
@@ -96,7 +160,7 @@ static void set_hidden_names(lua_State *L, int item)
     lua_setfield(L, -2, "__index");
     lua_pushcfunction(L, assign);
     lua_setfield(L, -2, "__newindex");
-    lua_pushcfunction(L, walk_attributes);
+    lua_pushcfunction(L, pl_stored_pairs);
     lua_setfield(L, -2, "__pairs");
     lua_setmetatable(L, item);
 }
@@ -115,6 +179,7 @@ static int assign(lua_State *L)
             lua_pushvalue(L, NAME);
             lua_pushnil(L);
             lua_rawset(L, -3);
+            remember(L, &owners_key, ITEM);
             set_hidden_names(L, ITEM);
         }
     }
@@ -155,8 +220,10 @@ static bool is_in_partial_project(lua_State *L)
 
 void pl_stored_hide_nulls(lua_State *L, const struct pl_table *table, struct pl_item item, bool hides_all)
 {
-    if (table != NULL && take_nulls(L, table->attributes, item.bytes, hides_all))
-        set_hidden_names(L, lua_gettop(L) - 1);
+    if (table == NULL || !take_nulls(L, table->attributes, item.bytes, hides_all))
+        return;
+    remember(L, &owners_key, lua_gettop(L) - 1);
+    set_hidden_names(L, lua_gettop(L) - 1);
 }
 
 void pl_stored_adapt(lua_State *L, const struct pl_table *table, struct pl_item item,
@@ -178,6 +245,22 @@ bool pl_stored_is_adapted(lua_State *L, int index)
     if (!push_hidden_names(L, index))
         return false;
     lua_pop(L, 1);
+    return true;
+}
+
+void pl_stored_pass_on(lua_State *L, int original, int copy)
+{
+    if (!push_hidden_names(L, original))
+        return;
+    remember(L, &owners_key, copy);
+    lua_pop(L, 1);
+}
+
+bool pl_stored_reset_metatable(lua_State *L, int index)
+{
+    if (!push_hidden_names(L, index))
+        return false;
+    set_hidden_names(L, index);
     return true;
 }
 
