@@ -328,7 +328,9 @@ static void run_in_engine(struct pl_api_call *call)
     context.invocation_id = call->asked.invocation_id;
     context.is_signed_for = pl_api_call_is_signed_for;
     context.sender = call->http_head;
-    if (call->dynamo.access.key == NULL && pl_bytes_equal(call->asked.host, pl_str(PL_MARK_WITHOUT_ADMIN)))
+    call->dynamo.access.lacks_admin = pl_bytes_equal(call->asked.host, pl_str(PL_MARK_WITHOUT_ADMIN)) ||
+                                      pl_has_mark_of_cache(call->asked.body);
+    if (call->dynamo.access.key == NULL && call->dynamo.access.lacks_admin)
         call->dynamo.access.key = &pl_forwarded_key;
     step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
     if (call->loop->role != NULL && call->dynamo.verdict == PL_DYNAMO_ALLOWED &&

@@ -405,7 +405,9 @@ static int admit_caller(struct pl_request *request)
 
 static int admit_marked_write(struct pl_request *request)
 {
-    struct pl_access access = { .key = &pl_forwarded_key, .tables = pl_loop_tables(request->loop) };
+    struct pl_access access = { .key = &pl_forwarded_key,
+                                .tables = pl_loop_tables(request->loop),
+                                .lacks_admin = true };
 
     if (pl_line_authorize(&access, &request->line, &request->op) == 0)
         return 0;
@@ -427,7 +429,8 @@ static bool run(struct pl_request *request)
         !pl_auth_was_allowed(request->authenticated, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
         return true;
-    if (request->lacks_admin && (request->op.reply.rc = admit_marked_write(request)) != 0)
+    if ((request->lacks_admin || pl_has_mark_of_cache(request->line.text)) &&
+        (request->op.reply.rc = admit_marked_write(request)) != 0)
         return true;
     if (pl_caller_of(&request->op) != NULL && (request->op.reply.rc = admit_caller(request)) != 0)
         return true;
@@ -559,9 +562,10 @@ static enum pl_forward_kind kind_of(const struct pl_request *request)
 
 static bool needs_mark(const struct pl_request *request)
 {
-    return request->authenticated != NULL && request->line.verb->kind == PL_VERB_OPERATION &&
-           request->op.name != PL_OP_CALL && pl_operation_kind(request->op.name) == PL_OPERATION_WRITE &&
-           pl_key_needs_mark(request->authenticated->key);
+    return ((request->authenticated != NULL && pl_key_needs_mark(request->authenticated->key)) ||
+            pl_has_mark_of_cache(request->line.text)) &&
+           request->line.verb->kind == PL_VERB_OPERATION && request->op.name != PL_OP_CALL &&
+           pl_operation_kind(request->op.name) == PL_OPERATION_WRITE;
 }
 
 static bool knows_tables(const struct pl_tables *tables, const struct pl_operation *op)

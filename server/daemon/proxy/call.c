@@ -5,6 +5,7 @@
 #include "daemon/proxy/reads.h"
 #include "daemon/proxy/tables.h"
 #include "daemon/proxy/writes.h"
+#include "protocol/access/forwarded_key.h"
 #include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/consumed.h"
 #include "protocol/dynamo/replies.h"
@@ -203,6 +204,18 @@ static uint32_t leader_of(struct run *run)
     return is_parsed ? pl_proxy_leader_of(run->thread, &request_of(run)->op) : 0;
 }
 
+static int mark_body(struct run *run)
+{
+    struct pl_bytes body = run->sent.body, mark = pl_str(PL_MARK_OF_CACHE);
+    char *marked = pl_arena_alloc(&request_of(run)->arena, body.len + mark.len);
+
+    if (marked == NULL)
+        return PL_ENOMEM;
+    memcpy(mempcpy(marked, body.data, body.len), mark.data, mark.len);
+    run->sent.body = pl_bytes(marked, body.len + mark.len);
+    return 0;
+}
+
 /* A read of items goes as a fill, or a follower could answer it without a write that the cache has acknowledged. */
 static void pass(struct run *run, bool is_write)
 {
@@ -217,7 +230,9 @@ static void pass(struct run *run, bool is_write)
                                          .is_fill = !is_write && run->effect != PL_DYNAMO_OTHER_READ,
                                          .leader = leader_of(run),
                                          .done = passed };
-    rc = pl_origin_send(run->thread->origin, &run->sent);
+    rc = is_write && pl_key_needs_mark(request_of(run)->access.key) ? mark_body(run) : 0;
+    if (rc == 0)
+        rc = pl_origin_send(run->thread->origin, &run->sent);
     if (rc == 0)
         return;
     failure = pl_origin_failure_of(rc);

@@ -8,6 +8,7 @@
 #include "daemon/proxy/writes.h"
 #include "model/json/writer.h"
 #include "model/live_read.h"
+#include "protocol/access/forwarded_key.h"
 #include "protocol/line/line_authorize.h"
 
 /* A request that the origin answers. It lives in the operation's arena. */
@@ -142,6 +143,8 @@ const struct pl_buf *pl_line_request_text(const struct pl_request *request)
     if (is_eventual_read(request))
         pl_buf_append_bytes(text, pl_str(" FILL "));
     pl_buf_append(text, line->rest.data + line->arguments_len, line->rest.len - line->arguments_len);
+    if (request->authenticated != NULL && pl_key_needs_mark(request->authenticated->key) && is_write(request))
+        pl_buf_append_bytes(text, pl_str(PL_MARK_OF_CACHE));
     return text;
 }
 

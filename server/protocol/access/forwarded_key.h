@@ -12,7 +12,17 @@
  */
 #define PL_MARK_WITHOUT_ADMIN "\rwithout admin"
 
-/** It may do everything but put or update a session or a scheduled call. */
+/** A cache signs with its own key, so it marks such writes too. This mark ends the line or the body, where it is only white space. */
+#define PL_MARK_OF_CACHE " \t \t"
+
+static inline bool pl_has_mark_of_cache(struct pl_bytes request)
+{
+    size_t len = strlen(PL_MARK_OF_CACHE);
+
+    return request.len >= len && memcmp(request.data + request.len - len, PL_MARK_OF_CACHE, len) == 0;
+}
+
+/** It may do everything, so only `lacks_admin` of struct pl_access limits it. */
 extern const struct pl_access_key pl_forwarded_key;
 
 /** `key` may be NULL. */

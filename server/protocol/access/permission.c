@@ -125,7 +125,7 @@ int pl_access_require_put(struct pl_access *access, struct pl_bytes table)
     if (!pl_access_is_guarded(access->tables, table))
         return 0;
     rc = pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
-    return access->key == &pl_forwarded_key ? PL_EDENIED : rc;
+    return access->lacks_admin ? PL_EDENIED : rc;
 }
 
 int pl_access_explain(const struct pl_access *access, const char *request, struct pl_reason *why)

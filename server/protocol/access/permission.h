@@ -45,6 +45,7 @@ bool pl_key_may(const struct pl_access_key *key, enum pl_permission permission, 
 struct pl_access {
     const struct pl_access_key *key;
     const struct pl_tables *tables; /* during the decision, for pl_access_require_put(). May be NULL */
+    bool lacks_admin;               /* the request has a mark of forwarded_key.h */
     /* After a refusal, what the key lacks. Otherwise the last PL_PERMISSION_ADMIN that was needed, if any. */
     enum pl_permission permission;
     struct pl_bytes name; /* lives as long as the request */

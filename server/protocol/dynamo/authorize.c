@@ -199,8 +199,7 @@ static int require_statements(struct pl_dynamo_request *request, const struct pl
 {
     int rc;
 
-    if (request->access.key != &pl_forwarded_key &&
-        pl_key_may(request->access.key, PL_PERMISSION_ADMIN, PL_EVERYTHING))
+    if (!request->access.lacks_admin && pl_key_may(request->access.key, PL_PERMISSION_ADMIN, PL_EVERYTHING))
         return 0;
     rc = pl_dynamo_statements_parse(request, first, call);
     for (const struct pl_dynamo_parsed *at = request->parsed; at != NULL && rc == 0; at = at->next)

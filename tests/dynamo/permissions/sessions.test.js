@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { makeFolder, signIn, until } from "../lib/keys.js";
-import { startFourthNode, startNode, startSpare } from "../lib/server.js";
+import { startCache, startFourthNode, startNode, startSpare } from "../lib/server.js";
 
 const TableName = "Sessions";
 const Key = { Caller: { S: "ann" }, Session: { S: "s" } };
@@ -37,6 +37,10 @@ const PLACES = {
   "one node": (flags) => startNode(...flags),
   "a ring's node without data": startSpare,
   "a cluster's spare, which has no tables": startFourthNode,
+  "a cache whose own key may do everything": async (flags) => {
+    const origin = await startSpare(flags), cache = await startCache(origin, ...flags.toSpliced(flags.indexOf("--scripts"), 2));
+    return { ...cache, stop: () => cache.stop().finally(() => origin.stop()) };
+  },
 };
 
 for (const [place, start] of Object.entries(PLACES)) {
