@@ -116,6 +116,20 @@ static void begin_run(struct run *run, struct pl_wait *wait)
     wait->run_began_ns = pl_clock_monotonic_ns(&wait->clock);
 }
 
+static uint64_t hash_last_read(const struct run *run)
+{
+    struct pl_bytes rest = pl_buf_view(&run->runner->reads.entries);
+    size_t session_len = run->live.reads_before.entries.len;
+    struct pl_read read;
+    uint64_t hash = 0;
+
+    if (pl_buf_status(&run->runner->reads.entries) != 0 || rest.len <= session_len)
+        return 0;
+    while (pl_read_set_take(&rest, &read))
+        hash = pl_key_hash(read.place.key);
+    return hash;
+}
+
 /* A run that wants an errand ends like one that has met a conflict, so it gives up all that it holds. */
 static bool run_errand(struct pl_run_context *context, struct pl_errand *errand)
 {
@@ -126,6 +140,7 @@ static bool run_errand(struct pl_run_context *context, struct pl_errand *errand)
 
     if (run->runner->failure != 0)
         return false;
+    errands->last_read_hash = hash_last_read(run);
     if (!pl_call_errands_recall(errands, errand))
         rc = pl_call_errands_want(errands, errand, &run->op->arena, &why);
     else if (errand->rc == 0 || errand->rc == PL_EREJECTED)

@@ -12,6 +12,7 @@ struct pl_call_errands {
     struct pl_errand *all[PL_CALL_ERRANDS_MAX];
     uint32_t answered_count;
     struct pl_errand *wanted; /* it has ended the last run, and is the next of `all`; NULL: none has */
+    uint64_t last_read_hash;  /* of the key that this run had read last, other than its session's; 0: none */
 };
 
 /** True if the same errand has been answered before. `errand` then gets that answer. */

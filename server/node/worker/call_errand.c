@@ -19,24 +19,34 @@ static void answered(struct pl_errand_job *job)
     pl_attachment_return(call, call);
 }
 
-/*
- * An unknown name should meet the same limits as a known one, or they would tell which names exist. The other arguments stand for
- * it. The name may equal the password, so only one such value is left out.
- */
-static uint64_t account_of(const struct pl_operation *call, const struct pl_errand *errand)
+/* The name may equal the password, so only one such value is left out. */
+static uint64_t hash_other_arguments(const struct pl_operation *call, struct pl_bytes password)
 {
     struct pl_bytes rest = call->asked.item.bytes, name;
-    uint64_t hash = pl_key_hash(errand->stored_hash);
     bool has_met_password = false;
     struct pl_value value;
+    uint64_t hash = 0;
 
-    while (errand->stored_hash.len == 0 && pl_attribute_take(&rest, &name, &value)) {
-        if (!has_met_password && pl_bytes_equal(value.payload, errand->password))
+    while (pl_attribute_take(&rest, &name, &value)) {
+        if (!has_met_password && pl_bytes_equal(value.payload, password))
             has_met_password = true;
         else
             hash = XXH3_64bits_withSeed(value.whole.data, value.whole.len, hash);
     }
     return hash;
+}
+
+/*
+ * An unknown name must meet the same limits as a known one, or they would tell which names exist. The key under which the run has
+ * looked for it stands for it, whatever else the request has. An unvalidated read leaves no such key.
+ */
+static uint64_t account_of(struct pl_operation *call, const struct pl_errand *errand)
+{
+    uint64_t last_read_hash = pl_procedure_call_of(call)->errands.last_read_hash;
+
+    if (errand->stored_hash.len > 0)
+        return pl_key_hash(errand->stored_hash);
+    return last_read_hash != 0 ? last_read_hash : hash_other_arguments(call, errand->password);
 }
 
 bool pl_call_errand_send(struct pl_workers *pool, struct pl_operation *call)

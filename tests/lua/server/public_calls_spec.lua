@@ -175,6 +175,17 @@ describe("a public call #direct", function()
     for _ = 1, 2 do assert.are.equal("OK ", try("ann", "right", "2001:db8:0:1::1")) end
   end)
 
+  it("meets the same limits with an unknown name, whatever else its guesses vary", function()
+    assert.matches("^OK", call("register", { name = "ann", password = "right" }))
+    for _, name in ipairs { "ann", "nobody" } do
+      local function try(spelling, device)
+        return call("log_in_from", { name = spelling, password = "wrong", device = device }, { rate = 20 })
+      end
+      assert.matches("^ERR WriteRejectedException", try(name, "phone"))
+      assert.matches("^ERR RequestLimitExceeded", try(name:upper(), "laptop"))
+    end
+  end)
+
   it("needs admin on all for a client that would write a session", function()
     local keys = scratch.directory() .. "/keys"
     assert.are.equal(0, select(2, server.run("key", "new", "writer", "write=*", "--keys-file", keys)))

@@ -18,6 +18,10 @@ function accounts.modules()
           perilune.check_password((db:get("Users", { Name = args.name }) or {}).Hash, args.password)
           return db:open_session(args.name, 600)
         end },
+        log_in_from = { callers = "anyone", args = { name = "S", password = "S", device = "S" },
+          run = function(db, args)
+            perilune.check_password((db:get("Users", { Name = args.name:lower() }) or {}).Hash, args.password)
+          end },
         log_out = { callers = "signed_in", args = {}, run = function(db)
           db:delete("Sessions", { Caller = db.caller.id, Session = db.caller.session })
         end },
