@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
+#include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/description.h"
 #include "protocol/dynamo/key_schema.h"
@@ -108,7 +109,7 @@ static int find_stream(struct pl_dynamo_request *request, struct pl_bytes arn, c
         return pl_dynamo_invalid(request, "Invalid StreamArn: Invalid ResourceArn provided as input %.*s",
                                  NAME(arn));
     *out = pl_dynamo_stream_find(request->context->tables, name, label);
-    return *out != NULL ? 0 : no_stream(request, arn);
+    return *out != NULL && pl_dynamo_arn_is_own(request, arn) ? 0 : no_stream(request, arn);
 }
 
 /* The stream takes no more records: it was switched off, or its table was dropped. */

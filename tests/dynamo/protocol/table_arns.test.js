@@ -64,6 +64,11 @@ describe("a table's ARN", () => {
     await assert.rejects(ask(client, "DeleteTable", { TableName: arn("Things").replace("us-east-1", "eu-west-2") }), /Invalid AWS region/);
   });
 
+  it("of a stream in another account names no stream here", async () => {
+    const StreamArn = (await db.ask("DescribeTable", { TableName: "Things" })).Table.LatestStreamArn.replace(ACCOUNT, "111111111111");
+    await assert.rejects(db.streams.send(new DescribeStreamCommand({ StreamArn })), { name: "ResourceNotFoundException" });
+  });
+
   it("has the same region in the names of tags, streams and backups", async () => {
     const { LatestStreamArn } = (await db.ask("DescribeTable", { TableName: "Things" })).Table;
     const { BackupArn } = (await db.ask("CreateBackup", { TableName: "Things", BackupName: "kept" })).BackupDetails;
