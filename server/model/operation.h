@@ -417,6 +417,8 @@ struct pl_reply {
         /* Of a call that may wait: its time at the node that has run it, while it was not parked. 0: unknown. */
         uint64_t working_ns;
         uint32_t redirect; /* of an interrupted live read: 1 + the partition of its first query, or 0 */
+        /* If its commit has needed other groups only for its reads: the id of the table or index of one such read. Otherwise 0. */
+        uint32_t remote_read_id;
     } call;
 };
 

@@ -257,6 +257,20 @@ struct pl_table *pl_tables_find_id(const struct pl_tables *tables, uint32_t id)
     return NULL;
 }
 
+const struct pl_table *pl_tables_find_owner(const struct pl_tables *tables, uint32_t id)
+{
+    for (uint32_t t = 0; t < tables->count; t++) {
+        const struct pl_table *table = tables->tables[t];
+
+        for (uint32_t i = 0; i < table->index_count; i++)
+            if (table->indexes[i].id == id)
+                return table;
+        if (table->id == id)
+            return table;
+    }
+    return NULL;
+}
+
 const struct pl_closed_stream *pl_tables_find_closed(const struct pl_tables *tables, uint32_t stream_id)
 {
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)

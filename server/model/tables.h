@@ -55,6 +55,8 @@ void pl_tables_unref(struct pl_tables *tables); /* NULL is allowed */
 /* NULL when there is none. The result lives as long as the set. */
 struct pl_table *pl_tables_find(const struct pl_tables *tables, struct pl_bytes name);
 struct pl_table *pl_tables_find_id(const struct pl_tables *tables, uint32_t id);
+/** The table that has this id, or an index with it. It looks at all tables. */
+const struct pl_table *pl_tables_find_owner(const struct pl_tables *tables, uint32_t id);
 const struct pl_closed_stream *pl_tables_find_closed(const struct pl_tables *tables, uint32_t stream_id);
 
 /** The table or the backup, of any kind, whose items have this id. */

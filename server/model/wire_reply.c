@@ -293,6 +293,7 @@ static void put_result(struct pl_buf *out, const struct pl_operation *request, c
     if (op->name == PL_OP_CALL) { /* `reply.call` has the places where 0.7.0 expects it */
         reply->count = reply->call.redirect;
         reply->scanned = reply->call.working_ns;
+        reply->page_bytes = reply->call.remote_read_id;
     }
     reply->last_key = item_if(reply->has_last_key, reply->last_key);
     if (request->asked.report == PL_CAPACITY_NONE || reply->capacity.index_count == 0)
@@ -413,8 +414,9 @@ static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables
         take_refusal(r, &op->reply);
     op->reply.has_last_key = op->reply.last_key.bytes.data != NULL;
     if (op->name == PL_OP_CALL) {
-        op->reply.call = (struct pl_reply_call){ result.reply.scanned, (uint32_t)result.reply.count };
-        op->reply.count = op->reply.scanned = 0;
+        op->reply.call = (struct pl_reply_call){ result.reply.scanned, (uint32_t)result.reply.count,
+                                                 result.reply.page_bytes };
+        op->reply.count = op->reply.scanned = op->reply.page_bytes = 0;
     }
     pl_wire_require(r, op->name != PL_OP_SEARCH || pl_hits_are_valid(op->reply.text), "a hit is malformed");
     pl_wire_require(r, op->reply.rc != 0 || op->asked.text == NULL || op->reply.text_page != NULL,

@@ -65,8 +65,10 @@ static void merge_rows(struct pl_sheet *sheet, int largest)
         if (last == NULL || by_name(last, row) != 0)
             *pl_sheet_row(sheet, kept++) = *row;
         else
-            for (int c = 0; c < PL_SHEET_COLUMNS_MAX; c++)
+            for (int c = 0; c < PL_SHEET_COLUMNS_MAX; c++) {
                 last->numbers[c] = (c == largest ? fmax : add)(last->numbers[c], row->numbers[c]);
+                last->texts[c] = last->texts[c] != NULL ? last->texts[c] : row->texts[c];
+            }
     }
     sheet->rows.len = kept * sizeof(struct pl_sheet_row);
 }
@@ -141,7 +143,20 @@ static void add_silent_node(struct pl_sheet *sheet, const struct pl_top_probe *p
 /* ---- procedures, tables and access keys --------------------------------------------------------------- */
 
 /* The last two are not shown. They count the calls whose time is known. */
-enum { NAME, CALL_RATE, ERROR_RATE, MEAN, BUSY, CALLS, ERRORS, TIME, LONGEST, TIMED_RATE, TIMED_CALLS };
+enum {
+    NAME,
+    CALL_RATE,
+    ERROR_RATE,
+    MEAN,
+    BUSY,
+    CALLS,
+    ERRORS,
+    TIME,
+    LONGEST,
+    REMOTE_READS,
+    TIMED_RATE,
+    TIMED_CALLS
+};
 
 /* clang-format off */
 #define REQUEST_COLUMNS(title)                                                                               \
@@ -154,6 +169,7 @@ enum { NAME, CALL_RATE, ERROR_RATE, MEAN, BUSY, CALLS, ERRORS, TIME, LONGEST, TI
       [ERRORS] = { "ERRORS", PL_SHEET_COUNT, 6 },                                                            \
       [TIME] = { "TIME", PL_SHEET_MS, 3 },                                                                   \
       [LONGEST] = { "LONGEST", PL_SHEET_MS, 5 },                                                             \
+      [REMOTE_READS] = { "CROSSES GROUPS TO READ", PL_SHEET_NAME, 0 },                                       \
       { 0 } }
 /* clang-format on */
 
@@ -180,6 +196,7 @@ static void add_counts(struct pl_sheet *sheet, const cJSON *all, double seconds,
             row.numbers[ERRORS] = number_of(counts, "errors");
             row.numbers[TIME] = number_of(counts, "total_ms");
             row.numbers[LONGEST] = number_of(counts, "max_ms");
+            row.texts[REMOTE_READS] = text_of(counts, "remote_reads");
         }
         pl_sheet_add(sheet, &row);
     }
@@ -217,12 +234,23 @@ static void finish_requests(struct pl_sheet *sheet)
 
 /* ---- slow requests ------------------------------------------------------------------------------------ */
 
-enum { SLOW_REQUEST, SLOW_TOOK, SLOW_AGO, SLOW_OUTCOME, SLOW_KEY, SLOW_CLIENT, SLOW_NODE, SLOW_ID };
+enum {
+    SLOW_REQUEST,
+    SLOW_TOOK,
+    SLOW_AGO,
+    SLOW_REMOTE_READS,
+    SLOW_OUTCOME,
+    SLOW_KEY,
+    SLOW_CLIENT,
+    SLOW_NODE,
+    SLOW_ID
+};
 
 static const struct pl_sheet_column slow_columns[] = {
     [SLOW_REQUEST] = { "SLOW REQUEST", PL_SHEET_NAME, 0 },
     [SLOW_TOOK] = { "TOOK", PL_SHEET_MS, 0 },
     [SLOW_AGO] = { "AGO", PL_SHEET_MS, 1 },
+    [SLOW_REMOTE_READS] = { "CROSSED GROUPS TO READ", PL_SHEET_NAME, 1 },
     [SLOW_OUTCOME] = { "OUTCOME", PL_SHEET_TEXT, 5 },
     [SLOW_KEY] = { "KEY", PL_SHEET_NAME, 2 },
     [SLOW_CLIENT] = { "CLIENT", PL_SHEET_NAME, 4 },
@@ -254,6 +282,7 @@ static void add_slow_requests(struct pl_sheet *sheet, const struct pl_top_probe 
         row.texts[SLOW_REQUEST] = request_of(sheet, slow);
         row.numbers[SLOW_TOOK] = number_of(slow, "ms");
         row.numbers[SLOW_AGO] = number_of(slow, "age_ms") + (double)(now_ms - probe->now.at_ms);
+        row.texts[SLOW_REMOTE_READS] = text_of(slow, "remote_reads");
         row.texts[SLOW_OUTCOME] = text_of(slow, "outcome");
         row.texts[SLOW_KEY] = text_of(slow, "key");
         row.texts[SLOW_CLIENT] = text_of(slow, "address");

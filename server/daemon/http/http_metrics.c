@@ -67,6 +67,7 @@ void pl_http_metrics_count_call(struct pl_exchange *x, int rc)
                                           .error_code =
                                               rc == 0 ? error_code_of(call) : pl_str(pl_error_code(rc)),
                                           .duration_ns = uv_hrtime() - x->began_ns,
+                                          .remote_read_id = call->op.reply.call.remote_read_id,
                                           .needs_names = true };
 
     x->began_ns = 0;

@@ -101,6 +101,7 @@ __attribute__((noinline)) static void count(struct pl_request_meter *meter, cons
                                           .duration_ns = uv_hrtime() - request->began_ns,
                                           .is_untimed =
                                               request->is_untimed || (verb->flags & PL_VERB_LONG_POLL) != 0,
+                                          .remote_read_id = op->reply.call.remote_read_id,
                                           .kind = kind_of(verb),
                                           .needs_names =
                                               verb->kind == PL_VERB_OPERATION && !request->is_given_up };

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { DETAILS_BYTES = 1024, ERROR_CODE_BYTES_MAX = 64 };
+enum { DETAILS_BYTES = 1280, ERROR_CODE_BYTES_MAX = 64 };
 
 const char *pl_reply_class_name(enum pl_reply_class outcome)
 {
@@ -49,6 +49,7 @@ static void make_record(const struct pl_logged_request *request, struct pl_reque
                                        .kind = request->kind };
     copy_text(out->address, sizeof out->address, pl_str(client->remote.host));
     copy_text(out->request_id, sizeof out->request_id, client->request_id);
+    copy_text(out->remote_table, sizeof out->remote_table, request->remote_table);
     if (pl_tally_is_name(request->name))
         copy_text(out->name, sizeof out->name, request->name);
     if (client->key != NULL)
@@ -65,10 +66,11 @@ static const char *details_of(const struct pl_request_record *record, char out[D
 {
     snprintf(out, DETAILS_BYTES,
              "ms=%.1f protocol=%s operation=%s %s=%s outcome=%s address=%s key=%s connection=%" PRIu64
-             " request_id=%s",
+             " request_id=%s%s%s",
              (double)record->duration_ns / PL_MS_NS, record->protocol, record->operation,
              pl_tally_kind_name(record->kind), or_dash(record->name), record->outcome,
-             or_dash(record->address), or_dash(record->key), record->connection, or_dash(record->request_id));
+             or_dash(record->address), or_dash(record->key), record->connection, or_dash(record->request_id),
+             record->remote_table[0] != '\0' ? " remote_reads=" : "", record->remote_table);
     return out;
 }
 

@@ -30,6 +30,7 @@ struct pl_logged_request {
     enum pl_reply_class outcome;
     struct pl_bytes error_code; /* other text may follow it */
     uint64_t duration_ns;
+    struct pl_bytes remote_table; /* a call has committed across groups only to validate its reads of this */
 };
 
 /** The same, copied so that it outlives the request. Each text is empty if there is none. */
@@ -38,7 +39,7 @@ struct pl_request_record {
     uint64_t connection;
     const char *protocol, *operation, *outcome; /* literals */
     enum pl_tally_kind kind;
-    char name[256], address[64], key[129], request_id[64];
+    char name[256], remote_table[256], address[64], key[129], request_id[64];
 };
 
 enum { PL_SLOWEST_COUNT = 5, PL_RECENT_SLOW_COUNT = 32 };

@@ -191,6 +191,10 @@ static inline void count_name(struct pl_request_meter *meter, struct pl_tally_en
     } else {
         pl_tally_count_call(entry, request->duration_ns);
     }
+    if (request->remote_read_id != 0) {
+        pl_counter_add(&entry->remote_read_calls, 1);
+        entry->remote_read_id = request->remote_read_id;
+    }
     if (outcome == PL_CLASS_OK)
         return;
     pl_counter_add(&entry->errors, 1);
@@ -226,7 +230,9 @@ __attribute__((noinline)) static void log_request(struct pl_request_log *log,
                                         .name = request->table != NULL ? request->table->name : request->name,
                                         .outcome = outcome_of(request),
                                         .error_code = request->error_code,
-                                        .duration_ns = request->duration_ns };
+                                        .duration_ns = request->duration_ns,
+                                        .remote_table = pl_tally_remote_table(request->client->loop,
+                                                                              request->remote_read_id) };
 
     if (is_slow)
         pl_request_log_slow(log, &logged);

@@ -47,7 +47,8 @@ struct pl_metered_request {
     uint32_t index;             /* in pl_verbs or pl_dynamo_calls. The length of that list means "unknown" */
     struct pl_bytes error_code; /* as the client sees it, and other text may follow. Empty: success */
     uint64_t duration_ns;
-    bool is_untimed; /* it has waited on purpose, and nobody knows for how long it has worked */
+    bool is_untimed;         /* it has waited on purpose, and nobody knows for how long it has worked */
+    uint32_t remote_read_id; /* of a call (struct pl_reply_call) */
 
     enum pl_tally_kind kind;
     struct pl_bytes name; /* of its procedure or first table, as the client has sent it; may be empty */

@@ -89,6 +89,9 @@ static int merge_entry(struct pl_tally *sum, const struct pl_tally_entry *from)
         return PL_ENOMEM;
     pl_counter_add(&to->rejected, from->rejected);
     pl_counter_add(&to->untimed, from->untimed);
+    pl_counter_add(&to->remote_read_calls, from->remote_read_calls);
+    if (from->remote_read_id != 0)
+        to->remote_read_id = from->remote_read_id;
     pl_counter_add(&to->errors, from->errors);
     pl_counter_add(&to->calls, from->calls);
     pl_counter_add(&to->total_ns, from->total_ns);

@@ -25,6 +25,9 @@ struct pl_tally_entry {
     _Atomic uint64_t errors;
     _Atomic uint64_t rejected; /* the errors that came from a condition or a Lua function's refusal */
     _Atomic uint64_t untimed;  /* the calls whose time is not known */
+    /* The calls that have committed across groups only for their reads, and the latest `remote_read_id` (struct pl_reply_call). */
+    _Atomic uint64_t remote_read_calls;
+    _Atomic uint32_t remote_read_id;
 
     /* Which request was last counted here, so that a batch counts once for each table. Not read by other threads. */
     uint64_t request_number;

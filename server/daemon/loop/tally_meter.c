@@ -139,3 +139,11 @@ void pl_tally_meter_prune(struct pl_tally_meter *meter, struct pl_loop *loop, en
     pl_tally_remove_if(&meter->of[kind], is_obsolete, &pruning);
     meter->pruned_request_number[kind] = meter->request_number;
 }
+
+struct pl_bytes pl_tally_remote_table(struct pl_loop *loop, uint32_t remote_read_id)
+{
+    const struct pl_tables *tables = remote_read_id == 0 ? NULL : pl_loop_tables(loop);
+    const struct pl_table *table = tables == NULL ? NULL : pl_tables_find_owner(tables, remote_read_id);
+
+    return table == NULL ? pl_str("") : table->name;
+}

@@ -83,4 +83,7 @@ static inline struct pl_tally_entry *pl_tally_meter_key(struct pl_tally_meter *m
     return recent->entry;
 }
 
+/** The name of the table that a `remote_read_id` (struct pl_reply_call) stands for, until the loop's turn ends. Empty: there is none. */
+struct pl_bytes pl_tally_remote_table(struct pl_loop *loop, uint32_t remote_read_id);
+
 #endif

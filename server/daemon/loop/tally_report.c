@@ -40,8 +40,10 @@ static void put_ms(struct pl_json_writer *w, const char *name, uint64_t ns)
                          (unsigned)(ns / 1000 % 1000));
 }
 
-static void put_entry(struct pl_json_writer *w, const struct pl_tally_entry *entry)
+static void put_entry(struct pl_json_writer *w, struct pl_loop *loop, const struct pl_tally_entry *entry)
 {
+    struct pl_bytes remote_table = pl_tally_remote_table(loop, entry->remote_read_id);
+
     pl_json_put_name(w, pl_tally_name(entry));
     pl_json_begin_object(w, NULL);
     pl_json_put_uint(w, "calls", entry->calls);
@@ -51,6 +53,10 @@ static void put_entry(struct pl_json_writer *w, const struct pl_tally_entry *ent
     put_ms(w, "max_ms", entry->max_ns);
     if (entry->untimed > 0)
         pl_json_put_uint(w, "untimed", entry->untimed);
+    if (remote_table.len > 0) {
+        pl_json_put_uint(w, "remote_read_calls", entry->remote_read_calls);
+        pl_json_write_string(pl_json_begin_value(w, "remote_reads"), remote_table);
+    }
     pl_json_end_object(w);
 }
 
@@ -67,7 +73,7 @@ static void put_report(struct pl_json_writer *w, struct pl_loop *loop, const str
         if (!has_begun)
             pl_json_begin_object(w, members[report->kind]);
         has_begun = true;
-        put_entry(w, report->sorted[i]);
+        put_entry(w, loop, report->sorted[i]);
     }
     if (has_begun)
         pl_json_end_object(w);
@@ -92,6 +98,7 @@ static void put_record(struct pl_json_writer *w, const struct pl_request_record 
     put_unless_empty(w, "key", record->key);
     pl_json_put_uint(w, "connection", record->connection);
     put_unless_empty(w, "request_id", record->request_id);
+    put_unless_empty(w, "remote_reads", record->remote_table);
     pl_json_end_object(w);
 }
 

@@ -364,6 +364,26 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
                                           &shard->evaluator.view) == PL_ECONFLICT);
 }
 
+/* See `remote_read_id` of struct pl_reply_call. A session is named only if no other read is remote, because no option avoids its read. */
+static uint32_t find_remote_read(const struct pl_cross_group *x, const struct pl_operation *call)
+{
+    struct pl_bytes reads = call->plan.commit->reads, own = pl_commit_own_reads(call->plan.commit);
+    struct pl_read read;
+    uint32_t id = 0;
+
+    for (uint32_t i = 0; i < call->child_count; i++)
+        if (x->routes.epochs[call->children[i].plan.partition] == 0)
+            return 0;
+    while (call->child_count > 0 && pl_read_set_take(&reads, &read)) {
+        if (x->routes.epochs[pl_get_be16(read.place.key.data)] != 0)
+            continue;
+        id = pl_get_be32(read.place.key.data + PL_KEY_KIND_BYTES);
+        if (reads.len < own.len)
+            break;
+    }
+    return id;
+}
+
 /*
  * A run that ends in a wait shows nothing to anybody, so it needs no attempt. Parking checks its reads of this group, and
  * the next poll reads the others again. Only an attempt can check a token across groups, or end a reservation there.
@@ -392,6 +412,8 @@ static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waite
             return pl_commit_report_failure(op, op->plan.commit);
         turn = turn_of(shard);
         op->reply.crosses_groups = op->name != PL_OP_TRANSACT_GET;
+        if (op->name == PL_OP_CALL)
+            op->reply.call.remote_read_id = find_remote_read(x, op);
         rc = pl_coordinator_begin(x->coordinator, &turn, op);
         return rc != 0 ? rc : 1;
     }
