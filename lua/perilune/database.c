@@ -429,8 +429,12 @@ static struct handle *enter_unless_in_function(lua_State *L)
 static int schedule(lua_State *L)
 {
     struct handle *handle = enter_unless_in_function(L);
+    const struct pl_call_checker *checker = pl_schedule_find_checker(L);
 
-    return pl_schedule_add(L, pl_perilune_tables(handle->db), pl_clock_wall_ms(&handle->program.clock));
+    if (checker == NULL)
+        checker = pl_perilune_call_checker(handle->db);
+    return pl_schedule_add(L, pl_perilune_tables(handle->db), checker,
+                           pl_clock_wall_ms(&handle->program.clock));
 }
 
 static int unschedule(lua_State *L)

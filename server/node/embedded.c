@@ -33,6 +33,11 @@ static struct pl_shard *visit_shard(struct pl_node *node)
     return visit.shard;
 }
 
+const struct pl_call_checker *pl_node_call_checker(struct pl_node *node)
+{
+    return pl_script_checker(pl_shard_script(visit_shard(node)));
+}
+
 int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done, void *state,
                           bool *has_switched, struct pl_reason *why)
 {

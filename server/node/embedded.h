@@ -33,6 +33,9 @@ void pl_node_store_clock_step(struct pl_node *node);
 /** How long an expired item may wait for that. */
 uint64_t pl_node_expiry_period_ms(const struct pl_node *node);
 
+/** pl_script_checker() of the modules in use. */
+const struct pl_call_checker *pl_node_call_checker(struct pl_node *node);
+
 /** Milliseconds until items may expire, runs can be merged, or the sync interval ends. UINT64_MAX: none applies. */
 uint64_t pl_node_timed_work_ms(struct pl_node *node);
 

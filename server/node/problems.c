@@ -145,7 +145,7 @@ static void add_shared_values(cJSON *rows, const struct pl_owned *owned, const s
 static void add_dead_calls(cJSON *rows, const struct pl_owned *owned, const struct pl_table *table,
                            struct pl_span span)
 {
-    int64_t count = pl_due_calls_count_dead(owned->host->replica, table, span);
+    int64_t count = pl_due_calls_count_dead(owned->host->replica->counters, table, span);
 
     if (count > 0)
         pl_json_add_number(add_row(rows, "dead_letters", table->name, pl_str(PL_SCHEDULE_INDEX)), "count",

@@ -841,42 +841,6 @@ static int run_with_signature(struct call *call, const struct pl_routine *routin
                                              problem.text);
 }
 
-static int refuse_undeclared_args(const struct pl_routine *routine, struct pl_item args,
-                                  struct pl_reason *why)
-{
-    struct pl_value value;
-    struct pl_bytes name;
-
-    while (pl_attribute_take(&args.bytes, &name, &value)) {
-        if (pl_declared_types_find(routine->args, name) != NULL)
-            continue;
-        name = pl_bytes_shortened(name, PL_ROUTINE_NAME_MAX);
-        return pl_reason_set(why, PL_EINVALID,
-                             "the procedure %s has no argument %.*s: check the spelling, or add it to args",
-                             routine->name, (int)name.len, name.data);
-    }
-    return 0;
-}
-
-static bool has_outline_of_args(const struct pl_routine *routine, struct pl_item args, struct pl_reason *why)
-{
-    return (routine->args.count == 0 ||
-            pl_declared_types_check_args(routine->args, pl_str(routine->name), args, why) == 0) &&
-           (routine->args.all == NULL || refuse_undeclared_args(routine, args, why) == 0);
-}
-
-int pl_functions_check_args(const struct pl_routine *routine, struct pl_item args, struct pl_arena *arena,
-                            struct pl_reason *why)
-{
-    struct pl_signature_check check = { .procedure = routine->name, .arena = arena, .why = why };
-
-    if (!has_outline_of_args(routine, args, why))
-        return PL_EINVALID;
-    return routine->signature != NULL && routine->signature->refines_args
-               ? pl_signature_check_args(routine->signature, &check, &args)
-               : 0;
-}
-
 int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
@@ -902,7 +866,7 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
     if (routine->signature != NULL)
         call.check =
             (struct pl_signature_check){ .procedure = routine->name, .arena = arguments->arena, .why = why };
-    arguments->has_wrong_args = !has_outline_of_args(routine, arguments->args, why);
+    arguments->has_wrong_args = !pl_routine_has_outline_of_args(routine, arguments->args, why);
     if (arguments->has_wrong_args)
         return PL_EINVALID;
     return pl_signature_is_detailed(routine->signature) ? run_with_signature(&call, routine)

@@ -135,8 +135,4 @@ int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
                          const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why);
 
-/** PL_EINVALID if the procedure would refuse these arguments, or PL_ENOMEM. */
-int pl_functions_check_args(const struct pl_routine *routine, struct pl_item args, struct pl_arena *arena,
-                            struct pl_reason *why);
-
 #endif

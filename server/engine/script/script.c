@@ -82,7 +82,7 @@ static int check_scheduled_call(const struct pl_call_checker *checker, struct pl
     if (pl_routine_is_route(routine) || routine->callers == PL_CALLERS_SIGNED_IN)
         return pl_reason_set(why, PL_EINVALID, "%s needs a request or a caller, which a scheduled call lacks",
                              routine->name);
-    return pl_functions_check_args(routine, args, arena, why);
+    return pl_routine_check_args(routine, args, arena, why);
 }
 
 const struct pl_call_checker *pl_script_checker(const struct pl_script *script)

@@ -534,6 +534,11 @@ const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *
     return db != NULL && db->transaction.run != NULL ? &db->transaction : NULL;
 }
 
+const struct pl_call_checker *pl_perilune_call_checker(const struct pl_perilune *db)
+{
+    return db == NULL ? NULL : pl_node_call_checker(db->node);
+}
+
 pl_feature_set pl_perilune_features(const struct pl_perilune *db)
 {
     return db == NULL ? 0 : pl_node_features(db->node);

@@ -103,6 +103,9 @@ const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *
 
 /** Those of base/feature.h. `db` may be NULL. */
 pl_feature_set pl_perilune_features(const struct pl_perilune *db);
+
+/** For db:schedule in the program's own code. Good until the modules change. NULL: there are none. */
+const struct pl_call_checker *pl_perilune_call_checker(const struct pl_perilune *db);
 /**
  * Commit, or roll back if `rc`, the function's result, is an error. Returns the outcome, with its message in
  * `why`. After PL_ECONFLICT the function may run again. If a unique index has refused the commit, `*duplicate` becomes

@@ -5,7 +5,6 @@
 #include "base/list.h"
 #include "base/timed_wait.h"
 #include "engine/execute/expiry.h"
-#include "engine/records/due_notes.h"
 #include "model/caller.h"
 #include "model/json/tree.h"
 #include "model/record.h"
@@ -13,7 +12,6 @@
 #include "node/procedure/call.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #define REPLACING_PROCEDURE "/FAILED" /* no module can define it */
 
@@ -55,11 +53,10 @@ struct counts {
 };
 
 struct pl_due_calls {
-    const struct pl_workers_options *options;
-    void (*wake)(void *state);
-    void *state;
-    struct pl_attachment *attachment; /* NULL until a table has a schedule */
-    uint32_t partition_count, under_way;
+    struct pl_clock clock;
+    bool is_serial;
+    struct pl_due_source source;
+    uint32_t under_way;
     uint64_t term;
     uint32_t expiry_ids[PL_SCHEDULES_MAX];
     struct pl_hash_table lanes, flights;
@@ -70,16 +67,6 @@ struct pl_due_calls {
     _Atomic int64_t settled_ms;
     struct counts counts[PL_SCHEDULES_MAX];
 };
-
-static struct pl_due_notes *notes_of(const struct pl_due_calls *calls)
-{
-    return calls->options->attachments->replica->due_notes;
-}
-
-static struct pl_router *router_of(const struct pl_due_calls *calls)
-{
-    return pl_attachment_router(calls->attachment);
-}
 
 /* PL_SCHEDULES_MAX: its table is gone. */
 static uint32_t type_of(const struct pl_due_calls *calls, uint32_t expiry_id)
@@ -106,13 +93,13 @@ static struct lane *find_lane(struct pl_due_calls *calls, struct pl_due_note not
 
     if (found != NULL)
         return pl_container_of(found, struct lane, link);
-    lane = calloc(1, sizeof *lane + calls->partition_count * sizeof *lane->cursors);
+    lane = calloc(1, sizeof *lane + calls->source.partition_count * sizeof *lane->cursors);
     if (lane == NULL)
         return NULL;
     lane->expiry_id = note.expiry_id;
     lane->first_slot = note.slot & ~PL_SLOT_TIME_MASK;
     lane->next_ms = NEVER;
-    for (uint32_t i = 0; i < calls->partition_count; i++)
+    for (uint32_t i = 0; i < calls->source.partition_count; i++)
         lane->cursors[i].next_ms = NEVER;
     pl_hash_table_add(&calls->lanes, &lane->link, id_of(note));
     return lane;
@@ -120,7 +107,7 @@ static struct lane *find_lane(struct pl_due_calls *calls, struct pl_due_note not
 
 static void free_lane(struct pl_due_calls *calls, struct lane *lane)
 {
-    for (uint32_t i = 0; i < calls->partition_count; i++)
+    for (uint32_t i = 0; i < calls->source.partition_count; i++)
         pl_buf_deinit(&lane->cursors[i].position);
     pl_hash_table_remove(&calls->lanes, &lane->link);
     free(lane);
@@ -145,7 +132,7 @@ static int note_entry(struct pl_due_calls *calls, struct pl_due_note note)
 /* Note the first entry of each lane. */
 static int survey_partition(struct pl_due_calls *calls, struct pl_snapshot *snapshot, struct pl_due_note note)
 {
-    struct pl_keyspace space = { PL_KIND_EXPIRY, note.expiry_id, calls->partition_count };
+    struct pl_keyspace space = { PL_KIND_EXPIRY, note.expiry_id, calls->source.partition_count };
     struct pl_bytes key, record;
     struct pl_key start;
     int rc;
@@ -168,7 +155,8 @@ static int survey(struct pl_due_calls *calls, struct pl_snapshot *snapshot)
     int rc = 0;
 
     for (uint32_t type = 0; type < PL_SCHEDULES_MAX; type++)
-        for (uint32_t i = 0; rc == 0 && calls->expiry_ids[type] != 0 && i < calls->partition_count; i++)
+        for (uint32_t i = 0; rc == 0 && calls->expiry_ids[type] != 0 && i < calls->source.partition_count;
+             i++)
             rc = survey_partition(
                 calls, snapshot,
                 (struct pl_due_note){ .expiry_id = calls->expiry_ids[type], .partition = (uint16_t)i });
@@ -223,7 +211,7 @@ static void end_flights_of(struct pl_list *list)
 
 static void pause_flight(struct flight *flight)
 {
-    flight->resume_ns = pl_clock_monotonic_ns(&flight->calls->options->clock) + PAUSE_MS * PL_MS_NS;
+    flight->resume_ns = pl_clock_monotonic_ns(&flight->calls->clock) + PAUSE_MS * PL_MS_NS;
     pl_list_append(&flight->calls->paused, &flight->turn);
 }
 
@@ -240,13 +228,13 @@ static void submit(struct flight *flight, struct pl_bytes procedure, struct pl_i
     op->done = answered;
     op->owner = flight;
     flight->calls->under_way++;
-    if (pl_router_run(router_of(flight->calls), op))
+    if (pl_router_run(flight->calls->source.router, op))
         answered(op);
 }
 
 static void record_failure(struct flight *flight, const char *error, bool is_final)
 {
-    int64_t now_ms = pl_clock_wall_ms(&flight->calls->options->clock);
+    int64_t now_ms = pl_clock_wall_ms(&flight->calls->clock);
 
     pl_buf_clear(&flight->replacement);
     if (pl_schedule_after_failure(flight->due.item, error, is_final, now_ms, &flight->arena,
@@ -306,40 +294,26 @@ static int read_entry(struct flight *flight, struct pl_snapshot *snapshot)
     return rc;
 }
 
-/* PL_ENOTFOUND: there is nothing to do here. An item that has got another time meanwhile has another entry. */
-static int read_item(struct flight *flight)
+/* An item that has got another time meanwhile has another entry. */
+static int take_item(struct flight *flight)
 {
-    struct pl_due_calls *calls = flight->calls;
-    uint32_t type = type_of(calls, flight->lane->expiry_id);
-    const struct pl_table *table =
-        type == PL_SCHEDULES_MAX ? NULL : pl_router_tables(router_of(calls))->schedules[type];
-    struct pl_operation *get = &flight->op;
+    const struct pl_reply *reply = &flight->op.reply;
     uint64_t slot;
 
-    if (table == NULL)
-        return PL_ENOTFOUND;
-    flight->counts = &calls->counts[type];
-    flight->due.table = pl_arena_copy(&flight->arena, table->name);
-    if (flight->due.table.data == NULL)
-        return PL_ENOMEM;
-    pl_operation_reset(get, PL_OP_GET);
-    get->asked.table_name = flight->due.table;
-    get->asked.item = flight->due.key;
-    PL_ASSERT(pl_router_run(router_of(calls), get));
-    if (get->reply.rc != 0)
-        return get->reply.rc;
-    if (!get->reply.has_item || !pl_schedule_slot(get->reply.item, &slot) ||
+    if (reply->rc != 0)
+        return reply->rc;
+    if (!reply->has_item || !pl_schedule_slot(reply->item, &slot) ||
         slot != pl_expiry_key_second(flight->key))
         return PL_EINUSE; /* look at the entry again, which other items may share */
-    return copy_item(flight, get->reply.item, &flight->due.item);
+    return copy_item(flight, reply->item, &flight->due.item);
 }
 
-/* Its entry was read. A partition that has left is surveyed again when it comes back. */
-static void start(struct flight *flight)
+/* A partition that has left is surveyed again when it comes back. */
+static void go_on_with_item(struct flight *flight)
 {
     struct pl_scheduled_call call;
     const char *problem;
-    int rc = read_item(flight);
+    int rc = take_item(flight);
 
     if (rc == PL_EMOVED)
         flight->lane->cursors[pl_get_be16(flight->key.data)].next_ms = NEVER;
@@ -355,13 +329,54 @@ static void start(struct flight *flight)
         submit(flight, call.procedure, call.args);
 }
 
+/* In a ring, a get waits while a transaction across groups has locked its item. */
+static void got_item(struct pl_operation *get)
+{
+    struct flight *flight = get->owner;
+
+    flight->calls->under_way--;
+    if (get->plan.has_waited)
+        pl_router_read_after_wait(flight->calls->source.router, get);
+    go_on_with_item(flight);
+}
+
+/* Its entry was read. */
+static void start(struct flight *flight)
+{
+    struct pl_due_calls *calls = flight->calls;
+    uint32_t type = type_of(calls, flight->lane->expiry_id);
+    const struct pl_table *table =
+        type == PL_SCHEDULES_MAX ? NULL : pl_router_tables(calls->source.router)->schedules[type];
+    struct pl_operation *get = &flight->op;
+
+    if (table == NULL) {
+        end_flight(flight);
+        return;
+    }
+    flight->counts = &calls->counts[type];
+    flight->due.table = pl_arena_copy(&flight->arena, table->name);
+    if (flight->due.table.data == NULL) {
+        pause_flight(flight);
+        return;
+    }
+    pl_operation_reset(get, PL_OP_GET);
+    get->asked.table_name = flight->due.table;
+    get->asked.item = flight->due.key;
+    get->done = got_item;
+    get->owner = flight;
+    if (pl_router_run(calls->source.router, get))
+        go_on_with_item(flight);
+    else
+        calls->under_way++;
+}
+
 /* ---- walking ---------------------------------------------------------------------------------------- */
 
 /* Give flights to a slice of the partition's due entries. */
 static int walk(struct pl_due_calls *calls, struct pl_snapshot *snapshot, struct lane *lane,
                 uint16_t partition, uint64_t now_ms, uint32_t flights_max)
 {
-    struct pl_keyspace space = { PL_KIND_EXPIRY, lane->expiry_id, calls->partition_count };
+    struct pl_keyspace space = { PL_KIND_EXPIRY, lane->expiry_id, calls->source.partition_count };
     struct cursor *cursor = &lane->cursors[partition];
     struct pl_bytes key, record, from = pl_buf_view(&cursor->position);
     struct pl_key first;
@@ -391,18 +406,18 @@ static int walk(struct pl_due_calls *calls, struct pl_snapshot *snapshot, struct
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-/* The partition with the oldest entry comes first. Without threads, each call ends before the next begins. */
+/* The partition with the oldest entry comes first. */
 static int serve_lane(struct pl_due_calls *calls, struct pl_snapshot *snapshot, struct lane *lane,
                       uint64_t now_ms)
 {
-    uint32_t flights_max = calls->options->threads ? LANE_FLIGHTS_MAX : lane->flight_count + 1;
+    uint32_t flights_max = calls->is_serial ? lane->flight_count + 1 : LANE_FLIGHTS_MAX;
     int rc = 0;
 
     while (rc == 0 && lane->next_ms <= now_ms && lane->flight_count < flights_max &&
            lane->flight_count < LANE_FLIGHTS_MAX) {
         uint16_t oldest = 0;
 
-        for (uint32_t i = 1; i < calls->partition_count; i++)
+        for (uint32_t i = 1; i < calls->source.partition_count; i++)
             if (lane->cursors[i].next_ms < lane->cursors[oldest].next_ms)
                 oldest = (uint16_t)i;
         lane->next_ms = lane->cursors[oldest].next_ms;
@@ -417,32 +432,24 @@ static int serve_lane(struct pl_due_calls *calls, struct pl_snapshot *snapshot, 
 /* True if the schedules are others now. */
 static bool follow_tables(struct pl_due_calls *calls)
 {
-    struct pl_tables *tables = pl_replica_tables(calls->options->attachments->replica);
+    const struct pl_tables *tables;
     bool has_changed = false;
 
+    pl_router_renew_tables(calls->source.router);
+    tables = pl_router_tables(calls->source.router);
     for (uint32_t type = 0; type < PL_SCHEDULES_MAX; type++) {
         uint32_t id = tables->schedules[type] == NULL ? 0 : tables->schedules[type]->expiry_id;
 
         has_changed |= calls->expiry_ids[type] != id;
         calls->expiry_ids[type] = id;
     }
-    pl_tables_unref(tables);
     return has_changed;
-}
-
-static int attach(struct pl_due_calls *calls)
-{
-    const struct pl_attachment_source *source = calls->options->attachments;
-
-    calls->partition_count = source->partition_count;
-    return pl_attachment_open(source, source->replica->group, calls->options->threads ? calls->wake : NULL,
-                              calls->state, &calls->attachment);
 }
 
 /* The snapshot must be newer than the notes, so that it has their entries. */
 static int read_notes(struct pl_due_calls *calls, struct pl_snapshot *snapshot)
 {
-    bool are_whole = pl_due_notes_take(notes_of(calls), &calls->notes);
+    bool are_whole = pl_due_notes_take(calls->source.notes, &calls->notes);
     int rc = pl_snapshot_renew(snapshot);
 
     for (size_t at = 0; rc == 0 && at < calls->notes.len; at += sizeof(struct pl_due_note)) {
@@ -474,7 +481,7 @@ static void read_entries(struct pl_due_calls *calls, struct pl_snapshot *snapsho
 
 static int find_due(struct pl_due_calls *calls, uint64_t now_ms, struct pl_list *out)
 {
-    struct pl_snapshot *snapshot = pl_router_keep_snapshot(router_of(calls), false);
+    struct pl_snapshot *snapshot = pl_router_keep_snapshot(calls->source.router, false);
     int rc = read_notes(calls, snapshot);
 
     if (rc == 0)
@@ -484,14 +491,14 @@ static int find_due(struct pl_due_calls *calls, uint64_t now_ms, struct pl_list 
             rc = serve_lane(calls, snapshot, pl_container_of(at, struct lane, link), now_ms);
     if (rc == 0)
         read_entries(calls, snapshot, out);
-    pl_router_release_snapshot(router_of(calls));
+    pl_router_release_snapshot(calls->source.router);
     return rc;
 }
 
 /* Returns the milliseconds until the next pause ends. */
 static uint64_t resume_flights(struct pl_due_calls *calls)
 {
-    uint64_t now_ns = pl_clock_monotonic_ns(&calls->options->clock);
+    uint64_t now_ns = pl_clock_monotonic_ns(&calls->clock);
 
     PL_LIST_EACH (at, &calls->paused) {
         uint64_t resume_ns = pl_container_of(at, struct flight, turn)->resume_ns;
@@ -532,7 +539,7 @@ static uint64_t review_lanes(struct pl_due_calls *calls, uint64_t now_ms)
 
 static uint64_t submit_due(struct pl_due_calls *calls)
 {
-    int64_t wall_ms = pl_clock_wall_ms(&calls->options->clock);
+    int64_t wall_ms = pl_clock_wall_ms(&calls->clock);
     uint64_t now_ms = wall_ms > 0 ? (uint64_t)wall_ms : 0, wait_ms, pause_ms;
     struct pl_list due;
     int rc;
@@ -544,13 +551,8 @@ static uint64_t submit_due(struct pl_due_calls *calls)
         pl_list_remove(at);
         start(pl_container_of(at, struct flight, turn));
     }
-    pl_attachment_flush(calls->attachment);
-    while (!calls->options->threads && calls->under_way > 0) {
-        pl_attachment_deliver(calls->attachment);
-        pl_attachment_flush(calls->attachment);
-    }
     if (rc != 0) {
-        pl_due_notes_lose(notes_of(calls));
+        pl_due_notes_lose(calls->source.notes);
         return PAUSE_MS;
     }
     wait_ms = review_lanes(calls, now_ms);
@@ -562,39 +564,42 @@ static uint64_t submit_due(struct pl_due_calls *calls)
     return pause_ms < wait_ms ? pause_ms : wait_ms;
 }
 
-uint64_t pl_due_calls_dispatch(struct pl_due_calls *calls, uint64_t term)
+uint64_t pl_due_calls_dispatch(struct pl_due_calls *calls, struct pl_due_source source, uint64_t term)
 {
     atomic_store(&calls->settled_ms, INT64_MIN);
+    calls->source = source;
     if (follow_tables(calls) || term != calls->term)
-        pl_due_notes_lose(notes_of(calls));
+        pl_due_notes_lose(calls->source.notes);
     calls->term = term;
-    if (calls->attachment == NULL && attach(calls) != 0)
-        return PAUSE_MS;
-    pl_attachment_deliver(calls->attachment);
     if (term != 0)
         return submit_due(calls);
     end_flights_of(&calls->ready);
     end_flights_of(&calls->paused);
-    pl_attachment_flush(calls->attachment);
+    pl_router_release_snapshot(source.router);
     return NEVER;
+}
+
+bool pl_due_calls_are_under_way(const struct pl_due_calls *calls)
+{
+    return calls->under_way > 0;
 }
 
 bool pl_due_calls_have_run(struct pl_due_calls *calls, int64_t wall_ms)
 {
-    return pl_due_notes_are_empty(notes_of(calls)) && atomic_load(&calls->settled_ms) >= wall_ms;
+    return atomic_load(&calls->settled_ms) >= wall_ms;
 }
 
-int64_t pl_due_calls_count_dead(const struct pl_replica *replica, const struct pl_table *table,
+int64_t pl_due_calls_count_dead(struct pl_counters *counters, const struct pl_table *table,
                                 struct pl_span span)
 {
     const struct pl_index *index =
         table->is_schedule ? pl_table_index(table, pl_str(PL_SCHEDULE_INDEX)) : NULL;
 
-    return index == NULL ? 0 : pl_counters_sum(replica->counters, index->id, span.first, span.last).items;
+    return index == NULL ? 0 : pl_counters_sum(counters, index->id, span.first, span.last).items;
 }
 
-void pl_due_calls_stats(struct pl_due_calls *calls, const struct pl_table *table, struct pl_span span,
-                        cJSON *json)
+void pl_due_calls_stats(struct pl_due_calls *calls, struct pl_counters *counters,
+                        const struct pl_table *table, struct pl_span span, cJSON *json)
 {
     const struct counts *counts = &calls->counts[table->keys.partition[0].type - PL_TYPE_S];
 
@@ -602,50 +607,30 @@ void pl_due_calls_stats(struct pl_due_calls *calls, const struct pl_table *table
     pl_json_add_number(json, "runs", (double)counts->runs);
     pl_json_add_number(json, "failures", (double)counts->failures);
     pl_json_add_number(json, "lag_ms", (double)counts->lag_ms);
-    pl_json_add_number(json, "dead_letters",
-                       (double)pl_due_calls_count_dead(calls->options->attachments->replica, table, span));
+    pl_json_add_number(json, "dead_letters", (double)pl_due_calls_count_dead(counters, table, span));
 }
 
-/* ---- starting and stopping -------------------------------------------------------------------------- */
+/* ---- beginning and ending ------------------------------------------------------------------------------ */
 
-struct pl_due_calls *pl_due_calls_new(const struct pl_workers_options *options, void (*wake)(void *state),
-                                      void *state)
+struct pl_due_calls *pl_due_calls_new(struct pl_clock clock, bool is_serial)
 {
     struct pl_due_calls *calls = calloc(1, sizeof *calls);
 
     if (calls == NULL)
         return NULL;
-    calls->options = options;
-    calls->wake = wake;
-    calls->state = state;
+    calls->clock = clock;
+    calls->is_serial = is_serial;
     pl_list_init(&calls->ready);
     pl_list_init(&calls->paused);
     return calls;
-}
-
-/* Every call has a reply within its own time limits. */
-void pl_due_calls_stop(struct pl_due_calls *calls)
-{
-    enum { POLL_US = 1000 };
-
-    if (calls->attachment == NULL)
-        return;
-    calls->term = 0;
-    while (calls->under_way > 0) {
-        pl_attachment_flush(calls->attachment);
-        usleep(POLL_US);
-        pl_attachment_deliver(calls->attachment);
-    }
-    end_flights_of(&calls->ready);
-    end_flights_of(&calls->paused);
-    pl_attachment_close(calls->attachment);
-    calls->attachment = NULL;
 }
 
 void pl_due_calls_free(struct pl_due_calls *calls)
 {
     if (calls == NULL)
         return;
+    PL_HASH_TABLE_EACH (at, &calls->flights)
+        end_flight(pl_container_of(at, struct flight, link));
     PL_HASH_TABLE_EACH (at, &calls->lanes)
         free_lane(calls, pl_container_of(at, struct lane, link));
     pl_hash_table_deinit(&calls->lanes);

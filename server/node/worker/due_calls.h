@@ -2,7 +2,8 @@
 #ifndef PL_NODE_WORKER_DUE_CALLS_H
 #define PL_NODE_WORKER_DUE_CALLS_H
 
-#include "node/worker/worker.h"
+#include "engine/records/due_notes.h"
+#include "node/router/router.h"
 
 /**
  * Submits a group's scheduled calls (model/schedule.h) when they are due, as ordinary calls. A second submission is harmless, so
@@ -11,31 +12,40 @@
  *     the shard's notes ─▸ cursors ─▸ an entry that is due ─▸ flight: get the item ─▸ CALL ─▸ is the entry gone?
  *                                                                                      └─ failed ─▸ CALL that replaces the item
  *
- * It belongs to the dispatcher (tasks.h), except where a function says otherwise.
+ * It belongs to the thread of one router, which is the dispatcher's (tasks.h), except where a function says otherwise.
  */
 struct pl_due_calls;
 
-/** `options` outlives it. Other threads call `wake` when there is work for pl_due_calls_dispatch(). NULL: no memory. */
-struct pl_due_calls *pl_due_calls_new(const struct pl_workers_options *options, void (*wake)(void *state),
-                                      void *state);
-/** It must be stopped. NULL is allowed. */
+/** With `is_serial`, each dispatch starts only one more call of a procedure, so that they end in order. NULL: no memory. */
+struct pl_due_calls *pl_due_calls_new(struct pl_clock clock, bool is_serial);
+/** No router may still have one of its calls. NULL is allowed. */
 void pl_due_calls_free(struct pl_due_calls *calls);
 
-/** Wait for the calls under way, and let go of the replica. A second call does nothing. */
-void pl_due_calls_stop(struct pl_due_calls *calls);
+/** The replica whose calls they are. It is the same in each dispatch. */
+struct pl_due_source {
+    struct pl_router *router;
+    struct pl_due_notes *notes;
+    uint32_t partition_count;
+};
 
-/** Take replies, and submit what is due. With a `term` of 0 nothing is. Returns the milliseconds until there may be more to do. */
-uint64_t pl_due_calls_dispatch(struct pl_due_calls *calls, uint64_t term);
+/**
+ * Submit what is due, or with a `term` of 0 nothing. Returns the milliseconds until there may be more to do. Call it again
+ * before that if the router has returned a call, the shard has new notes, or the term has changed.
+ */
+uint64_t pl_due_calls_dispatch(struct pl_due_calls *calls, struct pl_due_source source, uint64_t term);
 
-/** True once all calls that are due at `wall_ms` have run, or have to wait. Any thread. */
+/** True while the router has some of its calls. */
+bool pl_due_calls_are_under_way(const struct pl_due_calls *calls);
+
+/** True once all calls that are due at `wall_ms` have run or have to wait, apart from those of new notes. Any thread. */
 bool pl_due_calls_have_run(struct pl_due_calls *calls, int64_t wall_ms);
 
 /** The dead letters of a table in these partitions; 0 unless it is a schedule. Any thread. */
-int64_t pl_due_calls_count_dead(const struct pl_replica *replica, const struct pl_table *table,
+int64_t pl_due_calls_count_dead(struct pl_counters *counters, const struct pl_table *table,
                                 struct pl_span span);
 
 /** Add `schedule` to the STATS of such a table. Any thread. */
-void pl_due_calls_stats(struct pl_due_calls *calls, const struct pl_table *table, struct pl_span span,
-                        struct cJSON *json);
+void pl_due_calls_stats(struct pl_due_calls *calls, struct pl_counters *counters,
+                        const struct pl_table *table, struct pl_span span, struct cJSON *json);
 
 #endif

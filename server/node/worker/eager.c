@@ -47,7 +47,8 @@ bool pl_eager_supports(const struct pl_table *table, bool has_other_groups)
                          PL_TABLE_HAS_CONDITIONS | PL_TABLE_HAS_DECLARED_TYPES | PL_TABLE_HAS_BEFORE_WRITE |
                          PL_TABLE_HAS_HISTORY | PL_TABLE_NAMES_REGIONS | PL_TABLE_HAS_LOCAL_INDEX;
 
-    if (!has_other_groups)
+    /* The one index of a schedule has only its dead letters, so hardly any write of it leaves the group. */
+    if (!has_other_groups || (table->is_schedule && table->index_count == 1))
         supported |= PL_TABLE_HAS_GLOBAL_INDEX;
     return pl_table_has_only(table, supported);
 }

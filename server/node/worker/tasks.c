@@ -2,7 +2,6 @@
 #include "node/worker/tasks.h"
 
 #include "base/timed_wait.h"
-#include "engine/records/due_notes.h"
 #include "node/stream/dead_letters.h"
 #include "node/task/http_client.h"
 #include "node/worker/due_calls.h"
@@ -10,6 +9,7 @@
 #include "node/worker/letter_request.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { POLL_MS = 200 }; /* nothing announces a new leader or a change of the wall clock */
 
@@ -38,6 +38,7 @@ struct pl_tasks {
     bool runs_jobs;
     struct pl_jobs jobs;
     struct pl_due_calls *due_calls;
+    struct pl_attachment *attachment; /* for those; NULL until a table has a schedule */
     struct pl_trusted_clock *trust;
     atomic_bool has_schedule; /* it stays set, since calls may be under way. It implies `has_tasks` */
     atomic_bool has_tasks, has_deliveries, stopping;
@@ -124,14 +125,48 @@ static uint64_t dispatch_tasks(struct pl_tasks *tasks, uint64_t term)
     return wait_ms;
 }
 
+/* Every call has a reply within its own time limits. Without threads it is there at once. */
+static void await_due_calls(struct pl_tasks *tasks)
+{
+    constexpr useconds_t POLL_US = 1000;
+
+    while (pl_due_calls_are_under_way(tasks->due_calls)) {
+        if (tasks->options.threads)
+            usleep(POLL_US);
+        pl_attachment_deliver(tasks->attachment);
+        pl_attachment_flush(tasks->attachment);
+    }
+}
+
+static uint64_t dispatch_due_calls(struct pl_tasks *tasks, uint64_t term)
+{
+    const struct pl_attachment_source *source = tasks->options.attachments;
+    uint64_t wait_ms;
+
+    if (tasks->attachment == NULL &&
+        pl_attachment_open(source, source->replica->group, tasks->options.threads ? wake_dispatcher : NULL,
+                           tasks, &tasks->attachment) != 0)
+        return POLL_MS;
+    pl_attachment_deliver(tasks->attachment);
+    wait_ms =
+        pl_due_calls_dispatch(tasks->due_calls,
+                              (struct pl_due_source){ pl_attachment_router(tasks->attachment),
+                                                      source->replica->due_notes, source->partition_count },
+                              term);
+    pl_attachment_flush(tasks->attachment);
+    if (tasks->options.threads || !pl_due_calls_are_under_way(tasks->due_calls))
+        return wait_ms;
+    await_due_calls(tasks);
+    return 0;
+}
+
 static uint64_t dispatch(struct pl_tasks *tasks)
 {
     uint64_t term = lead_term(tasks), wait_ms = dispatch_tasks(tasks, term);
 
     if (!atomic_load(&tasks->has_schedule))
         return wait_ms;
-    return sooner(wait_ms, pl_due_calls_dispatch(tasks->due_calls,
-                                                 pl_trusted_clock_is_in_doubt(tasks->trust) ? 0 : term));
+    return sooner(wait_ms, dispatch_due_calls(tasks, pl_trusted_clock_is_in_doubt(tasks->trust) ? 0 : term));
 }
 
 void pl_tasks_set_wait(struct pl_tasks *tasks, uint32_t wait_ms)
@@ -330,14 +365,17 @@ bool pl_tasks_have_run_jobs(struct pl_tasks *tasks, int64_t wall_ms)
 {
     wake_dispatcher(tasks);
     return pl_jobs_have_run(&tasks->jobs, wall_ms) &&
-           (!atomic_load(&tasks->has_schedule) || pl_due_calls_have_run(tasks->due_calls, wall_ms));
+           (!atomic_load(&tasks->has_schedule) ||
+            (pl_due_notes_are_empty(tasks->options.attachments->replica->due_notes) &&
+             pl_due_calls_have_run(tasks->due_calls, wall_ms)));
 }
 
 void pl_tasks_add_table_stats(struct pl_tasks *tasks, const struct pl_table *table, struct pl_span span,
                               struct cJSON *json)
 {
     if (tasks != NULL && table->is_schedule)
-        pl_due_calls_stats(tasks->due_calls, table, span, json);
+        pl_due_calls_stats(tasks->due_calls, tasks->options.attachments->replica->counters, table, span,
+                           json);
 }
 
 int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json)
@@ -419,7 +457,7 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     if (tasks == NULL)
         return PL_ENOMEM;
     tasks->options = *options;
-    tasks->due_calls = pl_due_calls_new(&tasks->options, wake_dispatcher, tasks);
+    tasks->due_calls = pl_due_calls_new(options->clock, !options->threads);
     if (tasks->due_calls == NULL || pl_task_pool_new(options, wake_dispatcher, tasks, &tasks->pool) != 0) {
         pl_due_calls_free(tasks->due_calls);
         free(tasks);
@@ -463,7 +501,12 @@ void pl_tasks_stop(struct pl_tasks *tasks)
     if (tasks->has_dispatcher)
         pthread_join(tasks->dispatcher, NULL);
     tasks->has_dispatcher = false;
-    pl_due_calls_stop(tasks->due_calls);
+    if (tasks->attachment != NULL) {
+        (void)dispatch_due_calls(tasks, 0); /* so that the stop is not recorded as their failure */
+        await_due_calls(tasks);
+    }
+    pl_attachment_close(tasks->attachment);
+    tasks->attachment = NULL;
     pl_task_pool_stop(tasks->pool);
 }
 

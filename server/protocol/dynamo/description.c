@@ -337,12 +337,15 @@ static void write_migrations(struct pl_json_writer *w, const struct pl_table *ta
 
 static void write_own_table_fields(struct pl_json_writer *w, const struct pl_table *table)
 {
-    const char *fields[] = {
-        table->attributes.count > 0 ? "attributes" : NULL,  table->has_before_write ? "before_write" : NULL,
-        table->condition_count > 0 ? "conditions" : NULL,   table->trigger_count > 0 ? "triggers" : NULL,
-        table->migration_count > 0 ? "migrations" : NULL,   table->region_count > 0 ? "regions" : NULL,
-        table->text_index_count > 0 ? "text indexes" : NULL
-    };
+    const char *fields[] = { table->attributes.count > 0 ? "attributes" : NULL,
+                             table->has_before_write ? "before_write" : NULL,
+                             table->condition_count > 0 ? "conditions" : NULL,
+                             table->trigger_count > 0 ? "triggers" : NULL,
+                             table->migration_count > 0 ? "migrations" : NULL,
+                             table->region_count > 0 ? "regions" : NULL,
+                             table->text_index_count > 0 ? "text indexes" : NULL,
+                             table->is_schedule ? "schedule" : NULL,
+                             table->holds_sessions ? "sessions" : NULL };
 
     write_own_fields(w, fields, sizeof fields / sizeof fields[0]);
     write_migrations(w, table, true);

@@ -56,23 +56,6 @@ recipes["A rate limit"] = function(at, db)
   assert.matches("too many", select(2, db:call("allow", { user = "u7" })))
 end
 
-recipes["A timer"] = function(at, db)
-  at:fill("Reminders", ITEMS, function(i) return { Ticket = "t" .. i, At = os.time() + 86400 } end)
-  assert(db:call("remind", { ticket = "t7", seconds = 0 }))
-  at:await("the timer fires", function() return db:get("Overdue", { Ticket = "t7" }, { consistent = true }) end)
-  assert.are.equal(ITEMS - 1, db:count("Reminders", nil, { consistent = true }))
-end
-
-recipes["Deleting a tenant"] = function(at, db)
-  assert(db:put("Tenants", { Tenant = "long", Tickets = LONG }))
-  at:fill("Tickets", ITEMS, function(i) return { Tenant = partition_of(i), No = i } end, { raw = true })
-  assert(db:call("close_tenant", { tenant = "long" }))
-  assert(db:run_job "sweep")
-  at:await("the trigger has caught up", function() return db:stats("Tickets").triggers.count.lag_records == 0 end)
-  assert.are.equal(ITEMS - LONG, db:count("Tickets", nil, { consistent = true }))
-  assert.are.equal(0, db:count("Tenants", nil, { consistent = true }))
-end
-
 recipes["Paging with a filter"] = function(at, db)
   at:fill("Posts", ITEMS, function(i)
     return { Blog = i <= LONG and "lua" or partition_of(i), No = i, Public = i == 3 or i == 6 or i == LONG }

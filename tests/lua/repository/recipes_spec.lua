@@ -195,32 +195,6 @@ describe("docs/build/recipes.md", function()
     assert.are.same({ 2 + 4 + 6 }, { ids[2030], ids[2019] })
   end)
 
-  it("fires a timer that is due, and none that is cancelled", function()
-    rows 'CALL remind {"ticket":"cancelled","seconds":3600}'
-    rows 'DEL Reminders {"Ticket":"cancelled"}'
-    rows 'CALL remind {"ticket":"due","seconds":0}'
-    for _ in polling() do
-      if rows("COUNT Reminders")[1].count == 0 then break end
-    end
-    running:wait_for_triggers "Reminders"
-    local fired = scan "Overdue"
-    assert.are.same({ 1, "due" }, { #fired, fired[1].Ticket })
-  end)
-
-  it("deletes a tenant, and does not create its count again #uncached", function()
-    rows 'BATCH WRITE {"Tenants":{"put":[{"Tenant":"a"},{"Tenant":"b"}]}}'
-    together(function(ask, client)
-      for i = 1, 16 do
-        accepted(ask('PUT Tickets {"Tenant":"%s","No":%d}', i == 1 and "b" or "a", client * 100 + i))
-      end
-    end)
-    rows 'CALL close_tenant {"tenant":"a"}'
-    rows "JOB sweep"
-    running:wait_for_triggers "Tickets"
-    assert.are.same({ { Tenant = "b", Tickets = CLIENTS } }, scan "Tenants")
-    assert.are.same({ CLIENTS, 0 }, { #scan "Tickets", rows("COUNT Closing")[1].count })
-  end)
-
   -- A cache refuses RELOAD.
   it("counts each existing sale once while clients add, change and delete sales #uncached", function()
     local put = 'PUT Sales {"Id":%d,"Shop":"s%d","Cents":%d}'

@@ -113,6 +113,8 @@ describe("a scheduled call", function()
       assert.matches(words, select(2, db:call("set", asked)), 1, true)
     end
     assert.matches("procedure named other", select(2, db:eval "db:schedule('other', {}, { owner = 'a' })"))
+    assert.error_matches(function() db:schedule("other", {}, { owner = "a" }) end, "procedure named other")
+    assert.error_matches(function() db:schedule("note", { id = 1 }, { owner = "a" }) end, "must be a string")
   end)
 
   it("is retried after pauses that double, and then waits as a dead letter", function()

@@ -324,7 +324,7 @@ static int schedule(lua_State *L)
     const struct pl_db_callbacks *callbacks = check_db(L, 1)->callbacks;
 
     return pl_schedule_add(L, callbacks->tables == NULL ? NULL : callbacks->tables(callbacks->state),
-                           pl_clock_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))));
+                           pl_schedule_find_checker(L), pl_clock_wall_ms(pl_sandbox_clock(pl_sandbox_of(L))));
 }
 
 static int unschedule(lua_State *L)

@@ -24,8 +24,7 @@ void pl_schedule_set_checker(lua_State *L, const struct pl_call_checker *checker
     lua_rawsetp(L, LUA_REGISTRYINDEX, &checker_key);
 }
 
-/* NULL in the own code of an embedding program. */
-static const struct pl_call_checker *find_checker(lua_State *L)
+const struct pl_call_checker *pl_schedule_find_checker(lua_State *L)
 {
     const struct pl_run_context *context = pl_run_context_of(L);
     const struct pl_call_checker *checker;
@@ -87,9 +86,8 @@ static void push_retries(lua_State *L)
 
 /* ---- the item --------------------------------------------------------------------------------------- */
 
-static int check_call(lua_State *L, struct pl_call *call)
+static int check_call(lua_State *L, struct pl_call *call, const struct pl_call_checker *checker)
 {
-    const struct pl_call_checker *checker = find_checker(L);
     struct pl_operation *op = call->op;
     struct pl_bytes name;
     struct pl_item args;
@@ -98,12 +96,14 @@ static int check_call(lua_State *L, struct pl_call *call)
     name.data = lua_tolstring(L, NAME, &name.len);
     if (rc == 0 && args.size_bytes > ARGS_BYTES_MAX)
         return pl_operation_refuse(op, PL_EINVALID, "the arguments of a scheduled call cannot exceed 396 KB");
-    return rc != 0 || checker == NULL ? rc
-                                      : checker->check(checker, name, args, &op->arena, pl_operation_why(op));
+    if (rc == 0 && checker == NULL)
+        return pl_operation_refuse(op, PL_EINVALID, "no module defines a procedure");
+    return rc != 0 ? rc : checker->check(checker, name, args, &op->arena, pl_operation_why(op));
 }
 
 /* Raises unless the call can be scheduled or, without `has_args`, named. */
-static const struct pl_table *find_table(lua_State *L, const struct pl_tables *tables, bool has_args)
+static const struct pl_table *find_table(lua_State *L, const struct pl_tables *tables, bool has_args,
+                                         const struct pl_call_checker *checker)
 {
     struct pl_call *call = pl_call_begin(L, DB, PL_OP_CALL);
     const struct pl_table *table = NULL;
@@ -117,7 +117,7 @@ static const struct pl_table *find_table(lua_State *L, const struct pl_tables *t
                                  "no table with schedule = true has a partition key of the owner's type, %s",
                                  pl_type_name(owner.type));
     if (rc == 0 && has_args)
-        rc = check_call(L, call);
+        rc = check_call(L, call, checker);
     if (rc != 0)
         pl_call_raise_reply(L, call, rc);
     pl_call_end(call);
@@ -151,7 +151,8 @@ static int write_item(lua_State *L, const char *method)
     return pl_item_method(method)(L);
 }
 
-int pl_schedule_add(lua_State *L, const struct pl_tables *tables, int64_t now_ms)
+int pl_schedule_add(lua_State *L, const struct pl_tables *tables, const struct pl_call_checker *checker,
+                    int64_t now_ms)
 {
     static const char *const options[] = { "owner", "key", "at", "retries", NULL };
     char key[PL_SORT_KEY_MAX];
@@ -176,7 +177,7 @@ int pl_schedule_add(lua_State *L, const struct pl_tables *tables, int64_t now_ms
     if (key_len > sizeof key)
         return luaL_error(L, "schedule: key: it is too long");
     memcpy(key, lua_tostring(L, KEY), key_len);
-    push_key(L, find_table(L, tables, true));
+    push_key(L, find_table(L, tables, true, checker));
     lua_pushvalue(L, ARGS);
     lua_setfield(L, -2, PL_SCHEDULE_ARGS);
     lua_pushnumber(L, (lua_Number)at_ms / 1000);
@@ -203,6 +204,6 @@ int pl_schedule_remove(lua_State *L, const struct pl_tables *tables)
         lua_pushboolean(L, true);
         return 1;
     }
-    push_key(L, find_table(L, tables, false));
+    push_key(L, find_table(L, tables, false, NULL));
     return write_item(L, "delete");
 }

@@ -219,3 +219,42 @@ int pl_routines_take(const struct pl_definition_reader *l, cJSON *definition, st
 
     return rc != 0 ? rc : take_kind(l, definition, PL_ROUTINE_JOB, routines);
 }
+
+/* ---- arguments ---------------------------------------------------------------------------------------- */
+
+static int refuse_undeclared_args(const struct pl_routine *routine, struct pl_item args,
+                                  struct pl_reason *why)
+{
+    struct pl_value value;
+    struct pl_bytes name;
+
+    while (pl_attribute_take(&args.bytes, &name, &value)) {
+        if (pl_declared_types_find(routine->args, name) != NULL)
+            continue;
+        name = pl_bytes_shortened(name, PL_ROUTINE_NAME_MAX);
+        return pl_reason_set(why, PL_EINVALID,
+                             "the procedure %s has no argument %.*s: check the spelling, or add it to args",
+                             routine->name, (int)name.len, name.data);
+    }
+    return 0;
+}
+
+bool pl_routine_has_outline_of_args(const struct pl_routine *routine, struct pl_item args,
+                                    struct pl_reason *why)
+{
+    return (routine->args.count == 0 ||
+            pl_declared_types_check_args(routine->args, pl_str(routine->name), args, why) == 0) &&
+           (routine->args.all == NULL || refuse_undeclared_args(routine, args, why) == 0);
+}
+
+int pl_routine_check_args(const struct pl_routine *routine, struct pl_item args, struct pl_arena *arena,
+                          struct pl_reason *why)
+{
+    struct pl_signature_check check = { .procedure = routine->name, .arena = arena, .why = why };
+
+    if (!pl_routine_has_outline_of_args(routine, args, why))
+        return PL_EINVALID;
+    return routine->signature != NULL && routine->signature->refines_args
+               ? pl_signature_check_args(routine->signature, &check, &args)
+               : 0;
+}

@@ -48,6 +48,14 @@ static inline bool pl_routine_is_route(const struct pl_routine *routine)
     return routine->route.method.len > 0;
 }
 
+/** Whether the arguments have the names and types that the procedure declares. Their ranges and members are not looked at. */
+bool pl_routine_has_outline_of_args(const struct pl_routine *routine, struct pl_item args,
+                                    struct pl_reason *why);
+
+/** PL_EINVALID if the procedure would refuse these arguments for any reason, or PL_ENOMEM. */
+[[nodiscard]] int pl_routine_check_args(const struct pl_routine *routine, struct pl_item args,
+                                        struct pl_arena *arena, struct pl_reason *why);
+
 /** The word of a definition for these callers, or NULL for trusted ones. */
 const char *pl_callers_word(enum pl_callers callers);
 
