@@ -143,7 +143,7 @@ pl_schedule(cluster/kills cluster/order cluster/moves disturbed GROUPS long ALON
 
 # Simulated clusters and power losses. Their campaigns try many more seeds.
 pl_schedule(simulator/ crash/ GROUPS long WEIGHT 5 SECONDS 10 DEADLINE 1800)
-pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/ring_uneven simulator/ring_large simulator/ring_unique simulator/ring_scans simulator/ring_deposed simulator/regions simulator/region_clocks GROUPS slow extended)
+pl_schedule(simulator/consensus simulator/shards simulator/ring simulator/ring_uneven simulator/ring_large simulator/ring_unique simulator/ring_scans simulator/ring_deposed simulator/ring_schedule simulator/regions simulator/region_clocks GROUPS slow extended)
 pl_schedule(crash/stages crash/stages_compressed SECONDS 25)
 pl_schedule(crash/journal_powerloss GROUPS core quick extended)
 pl_schedule(crash/engine_powerloss GROUPS quick extended)

@@ -71,10 +71,10 @@ pl_test(simulator/shards shard_simulator)
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
                               ring_forward.c ring_tellers.c ring_reactions.c ring_calls.c ring_direct.c ring_history.c
                               ring_indexes.c ring_claims.c ring_schema.c ring_barrier.c ring_copies.c ring_archive.c
-                              ring_restore.c ${machines})
+                              ring_restore.c ring_snapshots.c ring_schedule.c ${machines})
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
-target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
+target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function,--wrap=pl_table_from_text)
 pl_test(simulator/ring ring_simulator)
 pl_test(simulator/ring_uneven ring_simulator --uneven)
 pl_test(simulator/ring_large ring_simulator --large)
@@ -86,6 +86,13 @@ pl_test(simulator/ring_scans ring_simulator --scans)
 foreach(name claims_changed_twice claims_of_one_group claims_without_record claim_locks_ignored)
   pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
   pl_must_fail(${name} ${name} --unique 2000 1)
+endforeach()
+
+# Scheduled calls that are lost, run twice or run early.
+pl_test(simulator/ring_schedule ring_simulator --schedule)
+foreach(name schedule_misses_gained_partition schedule_runs_changed_item schedule_runs_early)
+  pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
+  pl_must_fail(${name} ${name} --schedule 500 1)
 endforeach()
 
 # Links of limited rate, and transfers that do not fit them.

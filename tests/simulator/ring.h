@@ -34,6 +34,8 @@
  *     ring_history.c   their requests and the accounts' versions, which must have a serial order
  *     ring_indexes.c   what must be true of global indexes
  *     ring_claims.c    what must be true of unique ones
+ *     ring_snapshots.c functions that read one state of a ring with one group
+ *     ring_schedule.c  scheduled calls, and what must be true of them
  *     ring_schema.c    changes of tables
  *     ring_barrier.c   barriers for backups
  *     ring_copies.c    old copies of a node's directory, and what must be true of their admission
@@ -69,6 +71,8 @@ enum {
 
 #define RING_COUNTERS_TABLE "Counters"
 #define RING_ACCOUNTS_TABLE "Accounts"
+#define RING_CALLS_TABLE    "Calls"
+#define RING_FATES_TABLE    "Fates"
 #define RING_SCRATCH_TABLE  "Scratch" /* comes and goes; only the replicas' own checks look at it */
 
 enum ring_note {
@@ -113,6 +117,11 @@ enum ring_note {
     X(SHARED_CLAIMS, "of them with several owners, after a fill")                                            \
     X(WHOLE_SCANS, "scans of one state")                                                                     \
     X(OUTDATED_SCANS, "scans that met a write")                                                              \
+    X(SNAPSHOTS, "functions that have read a table and its global index in one snapshot")                    \
+    X(SCHEDULED, "scheduled calls")                                                                          \
+    X(UNSCHEDULED, "of them replaced or cancelled")                                                          \
+    X(DEAD_CALLS, "of them left as dead letters")                                                            \
+    X(IDLE_RUNS, "runs of scheduled calls whose item had changed")                                           \
     X(DUPLICATES, "writes that a unique index has refused")                                                  \
     X(PREPARES, "lock records")                                                                              \
     X(SHARED_PREPARES, "of them with amounts to add")                                                        \
@@ -205,6 +214,17 @@ struct ring_port {
     uint64_t release_ms;         /* until then the router keeps its snapshot, as in a long turn of a loop */
     uint64_t watched[RING_COUNTERS]; /* what ring_clients_watch_source() has read from this replica */
     struct ring_served *served, *dropped;
+    struct pl_snapshot *pinned; /* for ring_snapshots.c; NULL until it needs one */
+    struct ring_dispatcher *dispatcher, *dropped_dispatcher; /* for ring_schedule.c; the same */
+};
+
+/** The beginning of what ring_server_begin() keeps with an operation. */
+struct ring_errand {
+    /** The operation has its reply. It is not called if the replica is closed first. */
+    void (*finish)(struct ring_errand *errand, const struct pl_operation *op);
+    struct ring_port *port;
+    struct pl_commit commit;
+    struct pl_read_set read_set;
 };
 
 struct ring_node {
@@ -343,8 +363,11 @@ struct ring_call {
     uint16_t partition;
     uint32_t epoch; /* 0: it is not routed */
     bool uses_index, waits_for_locks;
-    bool is_repeated;         /* after a success */
-    bool scans, asks_version; /* it scans the partitions of `reads`, between two rounds of versions */
+    bool
+        is_unvalidated; /* a get whose answer stays out of the read set. The function then gets the item again */
+    bool is_repeated; /* after a success */
+    /* It scans and counts the partitions of `reads`, between two rounds of versions. */
+    bool scans, asks_version, counts;
     struct pl_commit_history history;
     struct pl_token_route token;
 
@@ -374,6 +397,7 @@ struct ring_teller {
     uint32_t next_read;
     struct pl_buf read_set;
     uint64_t scan_versions[3]; /* for each of `call.reads` */
+    int64_t uncounted_rows[3]; /* the same: those of the scan, minus the count */
 };
 
 struct ring_indexes {
@@ -392,7 +416,7 @@ struct ring_schema {
     uint64_t due_ms;
     uint32_t pause_ms;  /* at most, between two; 0: there are none but the first */
     uint32_t stream_id; /* of the counters; 0: they are not created yet */
-    bool has_accounts;
+    bool has_accounts;  /* and all other tables that last */
 };
 
 /** One at a time is under way. */
@@ -491,6 +515,7 @@ struct ring {
     bool has_scans;           /* the functions that only read scan */
     bool has_bulk;            /* some functions and steps are large */
     bool has_claims;          /* the variant RING_UNIQUE */
+    bool has_schedule;        /* the variant RING_SCHEDULE */
     bool has_backup;          /* a barrier was accepted since then */
     bool has_old_commits;     /* across groups, without PL_FEATURE_RING_TRANSACTIONS */
     uint32_t handoffs;
@@ -540,6 +565,12 @@ static inline struct ring_node *ring_place_of(struct ring *ring, uint16_t number
     return &ring->nodes[(number - 1) % ring->machines.count + 1];
 }
 
+/** Whether its tables need PL_FEATURE_NEWEST. */
+static inline bool ring_has_new_tables(const struct ring *ring)
+{
+    return ring->has_claims || ring->has_schedule;
+}
+
 static inline uint64_t ring_chance(struct ring *ring, uint64_t n)
 {
     return machines_chance(&ring->machines, n);
@@ -586,6 +617,10 @@ void ring_server_serve(struct ring_node *node, uint16_t from, const struct ring_
                        struct pl_bytes request);
 void ring_server_call(struct ring_node *node, uint16_t from, const struct ring_call *call,
                       struct pl_bytes read_set);
+/** An operation for the port's replica, with `size` zeroed bytes that begin with `*errand`. ring_server_run() must follow. */
+struct pl_operation *ring_server_begin(struct ring_port *port, enum pl_operation_name name, size_t size,
+                                       struct ring_errand **errand);
+void ring_server_run(struct pl_operation *op);
 /** The node has a replica of the meta group. ring_schema_answered() follows, unless that is closed. */
 void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,
                                const char *definition);
@@ -713,6 +748,24 @@ struct pl_bytes ring_claim_owner(struct pl_bytes value);
 /** As ring_indexes_sum(), for the claims of active indexes. */
 uint64_t ring_claims_sum(struct replica *replica, uint16_t partition);
 
+/* ring_snapshots.c */
+
+void ring_snapshots_pass_ms(struct ring *ring);
+
+/* ring_schedule.c */
+
+/** Each millisecond in which the replica's node runs. */
+void ring_schedule_pass_ms(struct replica *replica);
+/** The port's dispatcher has submitted a call. */
+void ring_schedule_take_call(struct ring_port *port, struct pl_operation *call);
+/** Whether `op` was a get of the dispatcher, which now has it back. */
+bool ring_schedule_finished(struct replica *replica, struct pl_operation *op);
+void ring_schedule_free(struct ring_dispatcher *dispatcher);
+/** Whether the partition has a call that is no dead letter. */
+bool ring_schedule_is_pending(struct replica *owner, uint16_t partition);
+/** Once none has: each call was run once, or else cancelled, or is a dead letter. */
+void ring_schedule_check(struct ring *ring, struct replica *const owners[RING_PARTITIONS]);
+
 /* ring_schema.c */
 
 void ring_schema_pass_ms(struct ring *ring);
@@ -775,8 +828,9 @@ enum ring_variant {
     RING_UNEVEN,       /* lasting differences in speed, and tellers that interfere with each other */
     RING_LARGE,        /* some commits have thousands of writes */
     RING_UNIQUE,       /* the tables have unique global indexes. Half of the seeds are also uneven */
-    RING_WITH_SCANS,   /* like RING_UNEVEN, with functions that scan */
-    RING_DEPOSED,      /* frozen leaders, and transactions that only read */
+    RING_WITH_SCANS, /* functions scan and count. Odd seeds are also uneven, and the others often have one group */
+    RING_DEPOSED,  /* frozen leaders, and transactions that only read */
+    RING_SCHEDULE, /* calls are scheduled, replaced and cancelled */
 };
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */

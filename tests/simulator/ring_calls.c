@@ -209,7 +209,7 @@ static void build_read(const struct ring_request *request, struct ring_call_memo
     op->asked.consistent = request->kind >= RING_GET;
     if (call->scans && !call->asks_version) {
         op->asked.read_seed = 0;
-        op->asked.walk.select = PL_SELECT_DEFAULT;
+        op->asked.walk.select = call->counts ? PL_SELECT_COUNT : PL_SELECT_DEFAULT;
     }
     if (op->asked.consistent || call->scans)
         return;

@@ -190,6 +190,8 @@ const char *ring_find_leftover(struct ring *ring)
         if (owner == NULL)
             return "a partition has no leader";
         found = ring_server_is_busy(owner) ? "a request is never answered" : find_record(owner, p);
+        if (found == NULL && ring->has_schedule && ring_schedule_is_pending(owner, p))
+            found = "a scheduled call has not run";
     }
     return found;
 }
@@ -197,14 +199,19 @@ const char *ring_find_leftover(struct ring *ring)
 void ring_check_data(struct ring *ring)
 {
     int16_t versions[RING_ACCOUNTS] = { 0 };
+    struct replica *owners[RING_PARTITIONS];
     uint64_t sum = 0, claim_sum = 0;
 
-    for (int p = 0; p < RING_PARTITIONS; p++)
-        claim_sum += ring_claims_sum(find_owner(ring, (uint16_t)p), (uint16_t)p);
+    for (uint16_t p = 0; p < RING_PARTITIONS; p++) {
+        owners[p] = find_owner(ring, p);
+        claim_sum += ring_claims_sum(owners[p], p);
+    }
+    if (ring->has_schedule)
+        ring_schedule_check(ring, owners);
     if (claim_sum != 0)
         RING_FAIL(ring, "the claims differ from the items");
     for (int p = 0; p < RING_PARTITIONS; p++)
-        sum += ring_indexes_sum(find_owner(ring, (uint16_t)p), (uint16_t)p, versions);
+        sum += ring_indexes_sum(owners[p], (uint16_t)p, versions);
     if (sum != 0)
         RING_FAIL(ring, "a global index differs from its table");
     for (int a = 0; a < RING_ACCOUNTS; a++)

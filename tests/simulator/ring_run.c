@@ -184,7 +184,7 @@ static bool enable_base(struct ring *ring)
 
     if (leader == NULL || !pl_shard_leads(leader->shard))
         return false;
-    if (!ring->has_bulk && !ring->has_claims)
+    if (!ring->has_bulk && !ring_has_new_tables(ring))
         return pl_shard_request_features(leader->shard, PL_FEATURES_BASE);
     return pl_shard_write_features(leader->shard, PL_FEATURE_NEWEST, NULL) == 0 &&
            pl_shard_request_features(leader->shard, PL_FEATURES_BASE | PL_FEATURE_NEWEST);
@@ -468,6 +468,8 @@ static void pass_ms(struct run *run)
     ring_clients_pass_ms(&run->ring);
     ring_reactions_pass_ms(&run->ring);
     ring_tellers_pass_ms(&run->ring);
+    if (run->ring.has_scans)
+        ring_snapshots_pass_ms(&run->ring);
 }
 
 /* ---- the end ------------------------------------------------------------------------------------------ */
@@ -720,14 +722,18 @@ static void draw_deposed(struct run *run)
 }
 
 /* The tables need the newest feature, so the faults wait for them. */
-static void create_unique_tables(struct run *run)
+static void create_new_tables(struct run *run)
 {
     struct ring *ring = &run->ring;
 
     run->end_ms = 0;
     run->upgrade_ms = 1;
-    ring->think_ms = 10 + (uint32_t)chance(run, 50);
-    ring->schema.pause_ms = 100 + (uint32_t)chance(run, 1000);
+    if (ring->has_claims) {
+        ring->think_ms = 10 + (uint32_t)chance(run, 50);
+        ring->schema.pause_ms = 100 + (uint32_t)chance(run, 1000);
+    } else {
+        ring->think_ms = ring->teller_think_ms = CALM_THINK_MS; /* so that the time goes to the calls */
+    }
     while (!failed(run) && !ring->schema.has_accounts) {
         pass_ms(run);
         if (ring->machines.now_ms > SETTLE_MS)
@@ -949,11 +955,14 @@ void ring_run(uint64_t seed, enum ring_variant variant, const char *folder, uint
     run->ring.has_scans = variant == RING_WITH_SCANS;
     run->ring.has_bulk = variant == RING_LARGE;
     run->ring.has_claims = variant == RING_UNIQUE;
+    run->ring.has_schedule = variant == RING_SCHEDULE;
     run->ring.is_uneven =
-        (variant == RING_UNEVEN || variant == RING_WITH_SCANS) || (variant == RING_UNIQUE && seed % 2 == 1);
+        variant == RING_UNEVEN || ((variant == RING_WITH_SCANS || variant == RING_UNIQUE) && seed % 2 == 1);
     begin(run, seed, variant, folder);
-    if (variant == RING_UNIQUE)
-        create_unique_tables(run);
+    if (variant == RING_WITH_SCANS && !run->ring.is_uneven)
+        run->density[ORDER_GROUPS] = 200; /* so that it often comes back to one group */
+    if (ring_has_new_tables(&run->ring))
+        create_new_tables(run);
     if (run->ring.is_uneven)
         spread_and_slow_down(run);
     if (variant == RING_NARROW)

@@ -45,6 +45,13 @@ static const struct ring_schema_change unique_changes[] = {
     { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":false,\"indexes\":{\"ByT\":null}}", "E", false, 2 },
 };
 
+/* With RING_SCHEDULE. */
+static const struct ring_schema_change schedule_changes[] = {
+    { PL_OP_CREATE, RING_FATES_TABLE, "{\"table\":\"Fates\",\"partition_key\":\"Id:N\"}", "" },
+    { PL_OP_CREATE, RING_CALLS_TABLE, "{\"table\":\"Calls\",\"partition_key\":\"Owner:N\",\"schedule\":true}",
+      "", false, 1 },
+};
+
 /* Returns `definition`, which has indexes, with ByU as the first of them, and with its local index ranked. */
 static const char *add_unique_index(const char *definition)
 {
@@ -84,6 +91,19 @@ int __wrap_pl_definition_check_function(void);
 int __wrap_pl_definition_check_function(void)
 {
     return 0;
+}
+
+/* The same goes for a schedule. */
+int __real_pl_table_from_text(struct pl_bytes text, bool functions, struct pl_table **out,
+                              struct pl_reason *why);
+int __wrap_pl_table_from_text(struct pl_bytes text, bool functions, struct pl_table **out,
+                              struct pl_reason *why);
+
+int __wrap_pl_table_from_text(struct pl_bytes text, bool functions, struct pl_table **out,
+                              struct pl_reason *why)
+{
+    return __real_pl_table_from_text(
+        text, functions || pl_bytes_equal(text, pl_str(schedule_changes[1].definition)), out, why);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
@@ -143,6 +163,9 @@ static const struct ring_schema_change *choose(struct ring *ring, const struct p
     ring->schema.stream_id = counters->stream_id;
     if (accounts == NULL)
         return &changes[ADD_ACCOUNTS];
+    for (size_t i = 0; ring->has_schedule && i < sizeof schedule_changes / sizeof *schedule_changes; i++)
+        if (pl_tables_find(tables, pl_str(schedule_changes[i].table)) == NULL)
+            return &schedule_changes[i];
     ring->schema.has_accounts = true;
     if (ring->machines.healed || ring->schema.pause_ms == 0)
         return NULL;
@@ -176,7 +199,7 @@ void ring_schema_pass_ms(struct ring *ring)
     if (change == NULL || !machine_runs(node->machine) ||
         pl_role_lead_term(&ring_port_of(node, PL_META_GROUP)->role) == 0)
         return;
-    if (ring->has_claims && (pl_shard_features(node->machine->meta.shard) & PL_FEATURE_NEWEST) == 0)
+    if (ring_has_new_tables(ring) && (pl_shard_features(node->machine->meta.shard) & PL_FEATURE_NEWEST) == 0)
         return;
     schema->change = change;
     schema->node = node;

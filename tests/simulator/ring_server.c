@@ -3,6 +3,7 @@
 
 #include "daemon/rpc/rpc_client.h"
 #include "engine/shard/confirmation.h"
+#include "model/caller.h"
 #include "model/wire.h"
 
 /* An operation at the node that runs it. */
@@ -13,6 +14,7 @@ struct ring_served {
     struct ring_envelope envelope;
     struct pl_buf rows;
     struct ring_call_memory teller; /* `call.request` 0: it is another client's */
+    struct ring_errand *errand;     /* NULL unless it is from ring_server_begin() */
     uint64_t due_ms; /* it is back from the shard, and its router turns to it then; 0: it is not */
     struct replica_grounds grounds; /* of the replica, when it came */
     struct ring_served *next;
@@ -75,7 +77,10 @@ static bool commit_call(void *state, struct pl_operation *op)
 {
     if (op->reply.rc != 0)
         return true;
-    submit(state, 0, op);
+    if (pl_call_is_due(op))
+        ring_schedule_take_call(state, op);
+    else
+        submit(state, 0, op);
     return false;
 }
 
@@ -123,6 +128,9 @@ static void free_first(struct ring_served **list)
     pl_operation_deinit(&served->op);
     pl_buf_deinit(&served->rows);
     pl_read_set_deinit(&served->teller.read_set);
+    if (served->errand != NULL)
+        pl_read_set_deinit(&served->errand->read_set);
+    free(served->errand);
     free(served);
 }
 
@@ -130,6 +138,8 @@ static void free_dropped(struct ring_port *port)
 {
     while (port->dropped != NULL)
         free_first(&port->dropped);
+    ring_schedule_free(port->dropped_dispatcher);
+    port->dropped_dispatcher = NULL;
 }
 
 /* The shard still has the operations, so they are freed later. */
@@ -141,9 +151,13 @@ void ring_server_closing(struct replica *replica)
     if (replica->group == PL_META_GROUP && schema->node == port->node)
         schema->node = NULL;
     ring_barrier_closing(replica);
+    pl_snapshot_close(port->pinned);
+    port->pinned = NULL;
     free_dropped(port);
     port->dropped = port->served;
     port->served = NULL;
+    port->dropped_dispatcher = port->dispatcher;
+    port->dispatcher = NULL;
     memset(port->watched, 0, sizeof port->watched);
     (void)pl_router_set_replica(port->router, NULL);
     pl_role_retire(&port->role);
@@ -171,6 +185,8 @@ void ring_server_finished(struct replica *replica, struct pl_operation *op)
     struct ring *ring = ring_of(replica->machine);
     struct ring_served *served = op->owner;
 
+    if (ring_schedule_finished(replica, op))
+        return;
     if (op->plan.has_waited && ring->late_ms > 0 && !ring->machines.healed)
         served->due_ms = ring->machines.now_ms + ring_chance(ring, ring->late_ms);
     else
@@ -193,6 +209,8 @@ void ring_server_pass_ms(struct ring_node *node)
     for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
         struct ring_port *port = ring_port_of(node, replica->group);
 
+        if (ring_of(node->machine)->has_schedule && replica->shard != NULL)
+            ring_schedule_pass_ms(replica);
         for (struct ring_served *served = port->served, *next; served != NULL; served = next) {
             next = served->next;
             if (served->teller.commit.wait != NULL)
@@ -270,7 +288,9 @@ static void answer(struct pl_operation *op)
         ring_of(served->port->node->machine)->events[RING_HELD_READS]++;
     }
     check_grounds(served);
-    if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+    if (served->errand != NULL)
+        served->errand->finish(served->errand, op);
+    else if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         ring_schema_answered(ring_of(served->port->node->machine), op);
     else if (served->teller.call.request != 0)
         send_result(served);
@@ -378,6 +398,24 @@ void ring_server_call(struct ring_node *node, uint16_t from, const struct ring_c
     pl_buf_append_bytes(&served->teller.read_set.entries, read_set);
     run(served, call->envelope.term == pl_role_lead_term(&port->role) && replica_of(port) != NULL &&
                     ring_call_build(replica_of(port), &served->teller, &served->op));
+}
+
+struct pl_operation *ring_server_begin(struct ring_port *port, enum pl_operation_name name, size_t size,
+                                       struct ring_errand **errand)
+{
+    struct ring_served *served = new_served(port, name);
+
+    *errand = served->errand = calloc(1, size);
+    if (*errand == NULL)
+        abort();
+    served->errand->port = port;
+    served->op.plan.commit = &served->errand->commit;
+    return &served->op;
+}
+
+void ring_server_run(struct pl_operation *op)
+{
+    run(pl_container_of(op, struct ring_served, op), true);
 }
 
 void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,

@@ -17,7 +17,7 @@ enum {
 };
 
 /* The calls of a function that scans. Each round has one for each of its reads. */
-enum { FIRST_ROUND, SCAN_ROUND, LAST_ROUND, ROUNDS };
+enum { FIRST_ROUND, SCAN_ROUND, COUNT_ROUND, LAST_ROUND, ROUNDS };
 
 void ring_tellers_deinit(struct ring *ring)
 {
@@ -150,7 +150,8 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
     call->uses_index = ring_chance(ring, 2) == 0 && !ring->has_shared_adds;
     if (call->scans) {
         call->name = PL_OP_SCAN;
-        call->asks_version = teller->next_read / call->read_count != SCAN_ROUND;
+        call->counts = teller->next_read / call->read_count == COUNT_ROUND;
+        call->asks_version = teller->next_read / call->read_count != SCAN_ROUND && !call->counts;
         call->account = call->reads[teller->next_read % call->read_count].account;
         call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
         return;
@@ -166,6 +167,8 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
     call->account = call->reads[teller->next_read].account;
     call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
     call->waits_for_locks = call->history.conflicts > 0 || ring_chance(ring, 2) == 0;
+    call->is_unvalidated = ring->has_scans && call->name == PL_OP_GET &&
+                           request_of(ring, call)->kind == RING_FUNCTION && ring_chance(ring, 3) == 0;
 }
 
 static void adopt(struct ring *ring, struct ring_teller *teller, const struct ring_request *request)
@@ -480,9 +483,14 @@ static void note_outcome(struct ring *ring, const struct ring_call *call)
 static void go_on_reading(struct ring *ring, struct ring_teller *teller, const struct ring_call *call,
                           struct pl_bytes read_set)
 {
-    note_reads(request_of(ring, call), call);
-    pl_buf_append_bytes(&teller->read_set, read_set);
-    teller->next_read++;
+    if (!call->is_unvalidated) {
+        note_reads(request_of(ring, call), call);
+        pl_buf_append_bytes(&teller->read_set, read_set);
+        teller->next_read++;
+    } else if (call->versions[call->account] > ring->history.registers[call->account].version) {
+        RING_FAIL(ring, "an unvalidated get of request %u shows a write that is not committed",
+                  call->request);
+    }
     choose_call(ring, teller);
     send_later(ring, teller);
 }
@@ -492,15 +500,22 @@ static void go_on_scanning(struct ring *ring, struct ring_teller *teller, const 
 {
     struct ring_request *request = request_of(ring, call);
     uint64_t *version = &teller->scan_versions[teller->next_read % call->read_count];
+    int64_t *uncounted = &teller->uncounted_rows[teller->next_read % call->read_count];
     uint32_t round = teller->next_read++ / call->read_count;
 
     if (round == FIRST_ROUND)
         *version = call->scan_version;
-    if (round == SCAN_ROUND)
+    if (round == SCAN_ROUND) {
         note_read(request, (struct ring_read){ call->account, true }, call->versions);
+        *uncounted = (int64_t)call->scan_version;
+    }
+    if (round == COUNT_ROUND)
+        *uncounted -= (int64_t)call->scan_version;
     if (round == LAST_ROUND && (*version == 0 || *version != call->scan_version)) {
         ring->events[RING_OUTDATED_SCANS]++;
         rest(ring, teller);
+    } else if (round == LAST_ROUND && *uncounted != 0) {
+        RING_FAIL(ring, "request %u counts other items than it has scanned", call->request);
     } else if (teller->next_read < ROUNDS * call->read_count) {
         choose_call(ring, teller);
         send_later(ring, teller);

@@ -10,14 +10,15 @@
 /*
  * A ring in simulated disasters:
  *
- *     ring_simulator [--archive | --coverage | --narrow | --uneven | --large | --unique | --scans] [COUNT [FIRST_SEED]]
+ *     ring_simulator [--archive | --coverage | --narrow | --uneven | --large | --unique | --scans | --deposed | --schedule] [COUNT [FIRST_SEED]]
  *
  * With --archive every seed has an archiver, and otherwise some run a second time with one.
  * With --narrow a partition moves and a replica is copied over links of limited rate.
  * With --uneven every seed has uneven speeds and tellers that interfere with each other.
  * With --large some commits of every seed have up to 10,000 writes.
  * With --unique the tables have unique global indexes.
- * With --scans functions that only read also scan, in seeds like those of --uneven.
+ * With --scans functions that only read also scan and count.
+ * With --schedule calls are scheduled, replaced and cancelled.
  * --coverage also has many commits, and ends when pointers and own items have met each kind of fault. It fails if COUNT is too small.
  * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
  * PL_GROUPS=1 all do. Otherwise the seed decides. With PL_RING_ADDS set, each seed runs only in the variant with shared ADDs.
@@ -90,7 +91,7 @@ int main(int argc, char **argv)
     static const char *const flags[] = {
         [RING_WITH_ARCHIVE] = "--archive", [RING_MANY_COMMITS] = "--coverage", [RING_NARROW] = "--narrow",
         [RING_UNEVEN] = "--uneven",        [RING_LARGE] = "--large",           [RING_UNIQUE] = "--unique",
-        [RING_WITH_SCANS] = "--scans",     [RING_DEPOSED] = "--deposed"
+        [RING_WITH_SCANS] = "--scans",     [RING_DEPOSED] = "--deposed",       [RING_SCHEDULE] = "--schedule",
     };
 
     for (enum ring_variant variant = 0; argc > 1 && variant < sizeof flags / sizeof flags[0]; variant++)
