@@ -50,5 +50,18 @@ return function(kind, count)
         busted.it("have the same results " .. way.name, function() check(site, way, expected) end)
       end
     end
+
+    -- With several groups a global index lags, and a scan that meets a write is a conflict.
+    -- This test changes Fixed, so it is the last.
+    if kind == "embedded" then return end
+    busted.it("that only read see one state beside a writer", function()
+      for _, program in ipairs(site.suite.programs) do
+        if program.only_reads and not (kind == "ring" and program.statements:find "ByG") then
+          local said = site:repeat_beside_writes(program)
+          assert(said == "one state" or kind == "ring" and said == "TransactionConflictException",
+            ("%s in program %d:\n%s"):format(said, program.id, program.statements))
+        end
+      end
+    end)
   end)
 end

@@ -108,7 +108,7 @@ function RULES.of() return typed "N" end
 function RULES.fields() return ("{ n = %s }"):format(typed "N") end
 
 local OTHER_ARGS = [[id = "N?", is_transaction = "BOOL?", on_worker = "BOOL?", may_call = "BOOL?", may_wait = "BOOL?",
-  has_token = "BOOL?", only_returns = "BOOL?"]]
+  has_token = "BOOL?", only_returns = "BOOL?", repeats = "BOOL?"]]
 
 local PROCEDURE = {
   args = function() return ('{ key = "S?", sample = %s, %s }'):format(typed "M", OTHER_ARGS) end,

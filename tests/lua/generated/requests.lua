@@ -203,7 +203,8 @@ function requests.program(tables, id)
   for i = 1, math.random(4, 12) do
     statements[i] = id % 6 == 2 and read_only(program) or draw.one("method", METHODS, program)
   end
-  return { statements = table.concat(statements, "\n"), seeds = table.concat(seeds, "\n"), tables = { first, second } }
+  return { statements = table.concat(statements, "\n"), seeds = table.concat(seeds, "\n"), tables = { first, second },
+    only_reads = id % 6 == 2 }
 end
 
 return requests

@@ -1,6 +1,7 @@
 --- A deployment with the modules of a suite, which runs the programs and reads what they have stored.
 local deployments = require "deployments"
 local eventually = require "eventually"
+local line_client = require "line_client"
 local perilune = require "perilune"
 local receiver = require "receiver"
 local scratch = require "scratch"
@@ -10,6 +11,7 @@ local Site = {}
 Site.__index = Site
 
 local REGION = "us-east-1"
+local WRITES = 1000
 local TIMEOUT_MS = 20000 * (os.getenv "PL_TIME_FACTOR" or 1) // 1 -- a client waits so long for a node that has crashed
 
 -- A leader that loses its lease on a busy machine would run a webhook twice, with other results.
@@ -111,6 +113,21 @@ local function await_note(self, way, run)
     assert(not letter, letter and letter.error)
     return note
   end).Seen
+end
+
+--- The replies of procedures that repeat a program which only reads, while another client changes what it reads.
+function Site:repeat_beside_writes(program)
+  local writer <close> = line_client.connect(self.deployment.node.address)
+  local run = { id = program.id, key = "repeats/" .. program.id, sample = { n = 1 }, repeats = true,
+    is_transaction = true, only_returns = true }
+  program.seed(self.db, run)
+  for i = 1, WRITES do
+    local n = i % 8 + 1
+    writer:send('UPDATE Fixed {"P":"f%d","N":%d} SET V = %d, G = "g%d"', n % 5, n, i % 3, i % 7 % 2 + 1)
+  end
+  local said, _, code = self.db:call("p" .. program.id, run)
+  for _ = 1, WRITES do assert(writer:reply() == "OK") end
+  return said or code
 end
 
 --- Run all programs in one way, with keys of their own. Returns a list of lines for each.

@@ -63,7 +63,13 @@ end
 local PROCEDURE = [[function(db, run)
   if not run.key then return db:delete("Notes", { Key = "none" }, { returns = "ALL_OLD" }) and "" end
   if run.on_worker then db:count("Fixed", nil, { limit = 1, unvalidated = true }) end
-  return program(db, run)
+  if not run.repeats then return program(db, run) end
+  local function look() return program(db, run) .. db:count("Fixed", nil, { filter = "V = 1" }) end
+  local first, ends = look(), os.clock() + 0.01
+  while os.clock() < ends do
+    if look() ~= first then return "two states" end
+  end
+  return "one state"
 end]]
 
 local function add_program(suite, id)

@@ -5,6 +5,9 @@ local values = {}
 
 local SIZES = { 3, 3, 3, 20, 20, 20, 20, 60, 60, 60, 130, 130, 130, 300, 300, 1000, 1000, 5000, 20000, 100000 }
 
+--- Two local indexes may each hold a copy of an item, and the three must fit into 400 KB. So only Text is ever large.
+local ANY_BYTES_MAX = 20000
+
 function values.text(bytes_max)
   local size = math.min(draw.pick(SIZES), bytes_max or math.maxinteger)
   return ("text(%d, %d)"):format(math.random(9), size - math.random(0, size // 8))
@@ -17,9 +20,9 @@ local function tags() return ('perilune.set { "t%d", %s }'):format(math.random(2
 local function list() return ("{ %s, %s }"):format(values.text(5000), values.number()) end
 
 local TYPES = {
-  S = values.text,
+  S = function() return values.text(ANY_BYTES_MAX) end,
   N = { values.number, 'perilune.decimal "0.12345678901234567890123"' },
-  B = function() return ("perilune.binary(%s)"):format(values.text()) end,
+  B = function() return ("perilune.binary(%s)"):format(values.text(ANY_BYTES_MAX)) end,
   BOOL = { "true", "false" },
   NULL = "perilune.null",
   M = function() return ("{ Inner = %s }"):format(values.any()) end,

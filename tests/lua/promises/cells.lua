@@ -1,7 +1,6 @@
 --- Reads the cells of a column, and checks them against a real database.
 local database = require "promises.database"
 local definitions = require "promises.definitions"
-local release = require "release"
 local rows = require "promises.rows"
 local site = require "promises.site"
 
@@ -104,15 +103,12 @@ end
 ---@param db Database
 local function leave_out_later_fields(db)
   if db.program == require("server").program then return end
-  for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).who = nil end
-  for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).page = nil end
-  for _, subject in ipairs(db.subjects) do (subject.definition.jobs or {}).zoned = nil end
-  for _, subject in ipairs(db.subjects) do (subject.definition.procedures or {}).typed = nil end
-  for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByText = nil end
-  for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByLogin = nil end
-  for _, subject in ipairs(db.subjects) do (subject.definition.indexes or {}).ByRank = nil end
-  if release.version_of(db.program) ~= "0.3.0" then return end
-  for _, subject in ipairs(db.subjects) do (subject.definition.triggers or {}).waiting = nil end
+  for i = #db.subjects, 1, -1 do
+    local definition = db.subjects[i].definition
+    local procedures, indexes = definition.procedures or {}, definition.indexes or {}
+    procedures.who, procedures.page, indexes.ByRank = nil, nil, nil
+    if definition.schedule or definition.sessions then table.remove(db.subjects, i) end
+  end
 end
 
 --- Set up a database, do the column's operation, and check each of its cells.

@@ -163,7 +163,7 @@ end }
 
 add { name = "a migration", uses = "RELOAD",
   { "^Global", refused = "TABLE: ERR .*is a global table" },
-  { "^Attached", refused = "TABLE: ERR .*migrations" },
+  { "^Attached", "^Calls", refused = "TABLE: ERR .*migrations" },
   run = function(db, probe_guards)
     add_staff(db)
     -- It leaves the item alone whose index entry shows `version`, because a changed item gets a new entry.
@@ -211,7 +211,7 @@ local NEW_INDEX = { "%.version$", does_not_apply = "a new index is filled by the
 
 add { name = "dropping and creating again", uses = "DROP CREATE",
   LOST_BACKLOG, NEW_STREAM,
-  { "ttl: an earlier", does_not_apply = "the item was dropped" },
+  { "ttl: an earlier", ": a pending call$", ": an open session$", does_not_apply = "the item was dropped" },
   run = function(db)
     drop_tables(db)
     db.subjects = definitions.subjects()
@@ -312,7 +312,8 @@ add { name = "restoring tables to a time #long", uses = "restore RECOVERY",
 -- ---- copies of tables ----
 
 local OF_SOURCE = { " jobs", " procedures", " attach$", ": the backlog$", ": a dead letter$", "stream: an earlier",
-  "recovery_days: an earlier", does_not_apply = "it stays with the source table" }
+  "recovery_days: an earlier", ": a pending call$", ": an open session$",
+  does_not_apply = "it stays with the source table" }
 
 --- Copy each table, and let the probes use the copies.
 local function copy_tables(db, copy)
@@ -324,7 +325,8 @@ local function copy_tables(db, copy)
 end
 
 add { name = "restoring tables under other names #long", uses = "restore", OF_SOURCE,
-  { " before_write", " conditions", reported = "TABLE .*left out, because only a Lua module can define it: OWNER$" },
+  { " before_write", " conditions", " schedule$", " sessions$",
+    reported = "TABLE .*left out, because only a Lua module can define it: OWNER$" },
   { " triggers", reported = "TABLE .*left out, because only a Lua module can define it: triggers$" },
   { "ByWord", "ByShelf", reported = "TABLE .*left out, because only a Lua module can define it: the index OWNER$" },
   { " ttl", reported = "TABLE .*left out, so that expired items stay: ttl" },
@@ -337,7 +339,8 @@ add { name = "restoring tables under other names #long", uses = "restore", OF_SO
   end }
 
 add { name = "copy #long", uses = "copy", OF_SOURCE,
-  { " attributes", " before_write", " conditions", reported = "TABLE: warning: the target lacks the source's OWNER," },
+  { " attributes", " before_write", " conditions", " schedule$", " sessions$",
+    reported = "TABLE: warning: the target lacks the source's OWNER," },
   { " triggers", reported = "TABLE: warning: the target lacks the source's triggers," },
   { "%.unique", reported = "TABLE: warning: the index OWNER is unique only in the source" },
   { "%.ranked", reported = "TABLE: warning: the index OWNER is ranked only in the source" },
@@ -398,7 +401,8 @@ add { name = "restoring a salvage #long", uses = "backup restore", HELD_BACK, NE
   run = function(db)
     for _, subject in ipairs(db.subjects) do
       if not subject.definition.throughput then
-        db.here:must('PUT %s {"Org":"victim","Id":"x","Text":"to-be-damaged"} RAW', subject.name)
+        db.here:must("PUT %s %s RAW", subject.name, { Org = "victim", Id = "x", Text = "to-be-damaged",
+          Call = "victim/x", At = 9e10, Caller = "victim", Session = "x" })
       end
     end
     db:stop "us"
@@ -453,7 +457,8 @@ add { name = "adding a region #long", uses = "region REGION",
     end
   end,
   { "^%a*Staff", refused = "TABLE: ERR .*unique" },
-  { "^Prices", refused = "TABLE: ERR .*migration" } }
+  { "^Prices", refused = "TABLE: ERR .*migration" },
+  { "^Calls", refused = "TABLE: ERR .*cannot have regions" } }
 
 add { name = "removing a region #long", uses = "region REGION",
   { " regions$", "everywhere%.from", "triggers%.abroad", does_not_apply = "the table has no other region" },

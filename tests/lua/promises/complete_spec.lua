@@ -13,8 +13,6 @@ local WITHOUT_ROW = {
   ["it only matters while a clock is in doubt, and each start reads it again"] = "--clock-settle-s",
   ["the rows of backlogs depend on it, because their records are still retried after a day"] = "--stream-retention-ms",
   ["it is a column"] = "--hold",
-  ["it fixes a table's keys, so scripts/callers_spec.lua tries it with a restart, a reload and a restore"] = "sessions",
-  ["the same goes for this one, and scripts/schedule_spec.lua"] = "schedule",
 }
 
 local WITHOUT_COLUMN = {
@@ -80,7 +78,7 @@ describe("the table of promises", function()
 
   it("has a row for each field and storage setting", function()
     local placed = {}
-    for word in pairs(excused(WITHOUT_ROW)) do placed[word:find "^%-" and word or "table " .. word] = true end
+    for word in pairs(excused(WITHOUT_ROW)) do placed[word] = true end
     for _, cell in ipairs(all) do placed[field_of(cell.row)] = true end
     expect_places(known_fields_and_settings(), placed)
   end)

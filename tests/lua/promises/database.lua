@@ -18,6 +18,7 @@ local surroundings = require "surroundings"
 ---@field there Site the other region
 ---@field renamed table<string, string> the table that the probes use in place of a subject
 ---@field has_reported table<string, any> the patterns that have been found in reports()
+---@field session? string that was opened before the operation
 ---@field said string[] what the operation's commands and requests have answered
 local database = {}
 database.__index = database

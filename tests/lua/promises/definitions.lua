@@ -186,9 +186,27 @@ function MAKERS.Metered()
   }, { { Org = "large", Id = "a", Kind = "large", Text = ("x"):rep(40000) } }
 end
 
+function MAKERS.Calls()
+  return { schedule = true, procedures = {
+    double = doubling(),
+    plan = code [[function(db, args)
+      db:schedule(NAME .. "_ring", args, { owner = "shop", key = args.what, at = perilune.now() + args.seconds })
+    end]],
+    ring = code "function(db, args) note(db, 'call', args.what) end",
+  } }, {}
+end
+
+function MAKERS.Sessions()
+  return { sessions = true, procedures = {
+    double = doubling(),
+    admit = code "function(db) return db:open_session('ada', 30 * 86400) end",
+    me = { callers = "signed_in", args = {}, run = code "function(db) return db.caller.id end" },
+  } }, {}
+end
+
 local FORMS = {
   { "Orders", "module", "attached", "global" }, { "Staff", "module", "attached" }, { "Prices", "module" },
-  { "Metered", "module", "attached" },
+  { "Metered", "module", "attached" }, { "Calls", "module" }, { "Sessions", "module" },
 }
 local PREFIXES = { module = "", attached = "Attached", global = "Global" }
 
@@ -199,7 +217,8 @@ function definitions.subjects()
   for _, forms in ipairs(FORMS) do
     for i = 2, #forms do
       local name, definition, items = PREFIXES[forms[i]] .. forms[1], MAKERS[forms[1]](forms[i])
-      definition.table, definition.partition_key, definition.attach = name, "Org:S", forms[i] == "attached" or nil
+      definition.table, definition.attach = name, forms[i] == "attached" or nil
+      definition.partition_key = not definition.sessions and "Org:S" or nil
       subjects[name] = { name = name, form = forms[i], definition = definition, items = items }
       subjects[#subjects + 1] = subjects[name]
     end

@@ -587,6 +587,43 @@ add("procedures.page.route", function(db, name)
   db.here:must('CALL /ROUTE {"request":{"$binary":"%s"}} PUBLIC "192.0.2.1" 0 ""', require("perilune").base64(request))
 end, { instead = "GET /elsewhere" })
 
+-- ---- scheduled calls and sessions ----
+
+local function plan(db, name, what, seconds)
+  db.here:must("CALL %s_plan %s", name, { what = what, seconds = seconds })
+end
+
+local function rings_once(db, name, what)
+  soon_same(nil, function() return db.here:must("GET %s %s CONSISTENT", name,
+    { Org = "shop", Call = name .. "_ring/" .. what }) end)
+  same(1, db:seen(name, "call")[what])
+end
+
+add("schedule", function(db, name)
+  plan(db, name, "new", 0)
+  rings_once(db, name, "new")
+end)
+
+add("schedule: a pending call", function(db, name) rings_once(db, name, "earlier") end, {
+  prepare = function(db, name) plan(db, name, "earlier", 86400) end,
+  spoil = function(db, name) db.here:must('DEL %s {"Org":"shop","Call":"%s_ring/earlier"}', name, name) end,
+})
+
+local function is_signed_in(db, name, session)
+  same('OK "ada"', (db.here:ask('CALL %s_me {} PUBLIC "192.0.2.1" 0 "%s"', name, session)))
+end
+
+add("sessions", function(db, name) is_signed_in(db, name, (db.here:must("CALL %s_admit", name))) end,
+  { spoil = rewritten("procedures.admit", "30 %* 86400", "-1") })
+
+add("sessions: an open session", function(db, name) is_signed_in(db, name, db.session) end, {
+  prepare = function(db, name) db.session = db.here:must("CALL %s_admit", name) end,
+  spoil = function(db, name)
+    local session = db.here:rows("SCAN %s", name)[1]
+    db.here:must("DEL %s %s", name, { Caller = session.Caller, Session = session.Session })
+  end,
+})
+
 -- ---- storage settings ----
 
 local function server_stats(db) return (db.here.origin or db.here):must "STATS" end
