@@ -10,12 +10,14 @@ import { empty, load } from "../lib/states.js";
 import { attribute } from "../lib/values.js";
 import { showDeadLetters } from "./dead_letters.js";
 import { showJobs } from "./jobs.js";
+import { DEAD_INDEX, showCallsOf, showSchedule } from "./schedule.js";
 import { showStream } from "./stream.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
 /** @typedef {Record<string, any>} State what this view shows of STATS and DESCRIBE */
 
 const POLL_MS = 2000;
+const OTHER_TABS = [{ tab: "jobs", title: "Jobs", draw: showJobs }, { tab: "schedule", title: "Scheduled calls", draw: showSchedule }];
 const OMITTED = 'Its module omits it. Put it back, or set it to "drop" to discard its records.';
 
 /** @param {...string} titles */
@@ -67,6 +69,7 @@ function errorCard({ errors = [] }) {
 function showTable(table, view) {
   const { path, query, signal } = view, name = table.table, stream = h("div", { class: "stack" });
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("This key cannot read the table", h("p", {}, denial("read", name))))];
+  if (table.schedule && path[1] === DEAD_INDEX) return [heading(name), showCallsOf(table, signal)];
   if (path[1]) return showDeadLetters(name, path[1], view);
   const read = async (/** @type {AbortSignal} */ inTime) => {
     const { module, triggers, migration, errors, counts_incomplete } = (await line(`STATS ${name}`, { signal: inTime })).result;
@@ -83,10 +86,10 @@ function showTable(table, view) {
 
 /** @param {import("../lib/route.js").View} view */
 export async function show(view) {
-  const showsJobs = view.query.get("tab") === "jobs";
+  const chosen = OTHER_TABS.find(({ tab }) => tab === view.query.get("tab")), here = ["live", ...view.path.slice(0, 1)];
   const tabs = h("nav", { class: "tabs", "aria-label": "Live" },
-    h("a", { href: address(["live", ...view.path.slice(0, 1)]), "aria-current": !showsJobs && "page" }, "Streams and triggers"),
-    h("a", { href: address(["live", ...view.path.slice(0, 1)], { tab: "jobs" }), "aria-current": showsJobs && "page" }, "Jobs"));
-  if (showsJobs) return [tabs, h("h1", { class: "unseen" }, "Live"), showJobs(view.signal)];
+    h("a", { href: address(here), "aria-current": !chosen && "page" }, "Streams and triggers"),
+    OTHER_TABS.map(({ tab, title }) => h("a", { href: address(here, { tab }), "aria-current": tab === chosen?.tab && "page" }, title)));
+  if (chosen) return [tabs, h("h1", { class: "unseen" }, "Live"), await chosen.draw(view.signal)];
   return [tabs, await withTable(view, "live", (table) => showTable(table, view))];
 }

@@ -142,7 +142,8 @@ suite("forms", () => {
   it("shows every screen again, also through Back", async () => {
     const { page } = at, screens = Object.entries({
       tables: "Create table", "tables/Places": "Add index", "items/Places": "Search the text", workbench: "History", "procedures/tag": "Arguments as JSON",
-      "live/Places": "Waiting for writes", "live?tab=jobs": "There are no jobs", health: "Running for", recovery: "Earliest time",
+      "live/Places": "Waiting for writes", "live?tab=jobs": "There are no jobs", "live?tab=schedule": "There are no scheduled calls",
+      health: "Running for", recovery: "Earliest time",
     });
     const shows = async (text) => {
       await page.getByText(text, { exact: true }).waitFor();

@@ -3,3 +3,4 @@
 import "../../console/data.js";
 import "../../console/operations.js";
 import "../../console/outages.js";
+import "../../console/schedule.js";
