@@ -13,6 +13,6 @@ endfunction()
 
 # Writes the source `output`: the caller's embedded files, and then `code`, which `header` declares.
 function(pl_write_embedded output header code)
-  # Debian's ccache does not know #embed, and would miss a change of those files.
-  file(CONFIGURE OUTPUT ${output} CONTENT "/* ccache:disable */\n#include \"${header}\"\n\n${embedded}\n${code}\n" @ONLY)
+  # Debian's ccache does not know #embed, and would miss a change of those files. That macro's name makes it run the preprocessor.
+  file(CONFIGURE OUTPUT ${output} CONTENT "/* __TIME__ */\n#include \"${header}\"\n\n${embedded}\n${code}\n" @ONLY)
 endfunction()
