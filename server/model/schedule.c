@@ -30,13 +30,14 @@ static bool read_time(struct pl_item item, int64_t *out_ms)
 
 static int64_t read_count(struct pl_item item, const char *name, int64_t otherwise)
 {
+    struct pl_number number;
     struct pl_value value;
     int64_t count;
 
-    return pl_item_find(item, pl_str(name), &value) && value.type == PL_TYPE_N &&
-                   pl_number_decode_natural(value.payload, &count) && count <= INT32_MAX
-               ? count
-               : otherwise;
+    if (!pl_item_find(item, pl_str(name), &value) || value.type != PL_TYPE_N)
+        return otherwise;
+    pl_value_number(value, &number);
+    return pl_number_to_int64(&number, &count) && count >= 0 && count <= INT32_MAX ? count : otherwise;
 }
 
 static struct pl_bytes procedure_of(struct pl_item item)

@@ -321,6 +321,19 @@ static int imply_index_of_dead_letters(const struct pl_definition_reader *l, cJS
     return rc != 0 ? rc : imply_field(l, index, "sort_key", PL_SCHEDULE_DEAD_AT ":N");
 }
 
+static int check_name_of_owner(const struct pl_definition_reader *l)
+{
+    static const char *const taken[] = { PL_SCHEDULE_ARGS,     PL_SCHEDULE_AT,    PL_SCHEDULE_RETRIES,
+                                         PL_SCHEDULE_ATTEMPTS, PL_SCHEDULE_ERROR, PL_SCHEDULE_DEAD_AT };
+
+    for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
+        if (pl_bytes_equal(l->table->keys.partition[0].name, pl_str(taken[i])))
+            return pl_definition_wrong(l, &(struct pl_definition_place){ .name = "partition_key" },
+                                       "a scheduled call has an attribute %s of its own: choose another name",
+                                       taken[i]);
+    return 0;
+}
+
 static int take_table_of_calls(const struct pl_definition_reader *l, const cJSON *json)
 {
     cJSON *whole = cJSON_Duplicate(json, true);
@@ -333,7 +346,7 @@ static int take_table_of_calls(const struct pl_definition_reader *l, const cJSON
     if (rc == 0)
         rc = take_table(l, whole);
     cJSON_Delete(whole);
-    return rc;
+    return rc != 0 ? rc : check_name_of_owner(l);
 }
 
 int pl_definition_check_table_fields(const struct pl_definition_reader *l, const cJSON *object)

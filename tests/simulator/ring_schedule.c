@@ -274,7 +274,7 @@ void ring_schedule_pass_ms(struct replica *replica)
     struct ring *ring = ring_of(replica->machine);
     struct ring_port *port = ring_port_of(ring_node_of(replica->machine), replica->group);
     struct ring_dispatcher *dispatcher = dispatcher_of(port);
-    struct pl_due_source source = { port->router, pl_shard_due_notes(replica->shard), RING_PARTITIONS };
+    struct pl_due_source source = { port->router, pl_shard_due_notes(replica->shard), RING_PARTITIONS, NULL };
     uint64_t term = pl_lead_term(pl_shard_lead(replica->shard));
 
     if (term != dispatcher->term || (term != 0 && (ring->machines.now_ms >= dispatcher->due_ms ||

@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "base/timed_wait.h"
 #include "engine/execute/expiry.h"
+#include "engine/script/modules/routine.h"
 #include "model/caller.h"
 #include "model/json/tree.h"
 #include "model/record.h"
@@ -244,6 +245,18 @@ static void record_failure(struct flight *flight, const char *error, bool is_fin
         pause_flight(flight);
 }
 
+/* Its procedure has not failed, or not even run, so nobody else has logged this. */
+static void log_failure(const struct flight *flight)
+{
+    const struct pl_operation *op = &flight->op;
+    struct pl_bytes name = pl_bytes_shortened(op->asked.procedure, PL_ROUTINE_NAME_MAX);
+    char function[sizeof "procedures." + PL_ROUTINE_NAME_MAX];
+
+    snprintf(function, sizeof function, "procedures.%.*s", (int)name.len, name.data);
+    pl_script_log_failure(flight->calls->source.log, PL_LOG_ERROR, "a procedure failed", pl_str(""),
+                          pl_str(function), pl_reply_sentence(&op->reply));
+}
+
 /* A missing procedure is the call's own failure. */
 static bool is_passing(int rc)
 {
@@ -264,8 +277,12 @@ static void answered(struct pl_operation *op)
     } else if (has_replaced || is_passing(rc) || flight->calls->term == 0) {
         pause_flight(flight);
     } else {
-        record_failure(flight, pl_reply_sentence(&op->reply),
-                       rc == PL_EREJECTED && pl_procedure_call_of(op)->has_refused);
+        bool has_refused = rc == PL_EREJECTED && pl_procedure_call_of(op)->has_refused;
+
+        if (flight->calls->source.log != NULL && !has_refused &&
+            (!pl_procedure_has_failed(op) || pl_procedure_call_of(op)->has_wrong_args))
+            log_failure(flight);
+        record_failure(flight, pl_reply_sentence(&op->reply), has_refused);
     }
 }
 

@@ -3,6 +3,7 @@
 #define PL_NODE_WORKER_DUE_CALLS_H
 
 #include "engine/records/due_notes.h"
+#include "engine/script/diagnostics/log.h"
 #include "node/router/router.h"
 
 /**
@@ -26,6 +27,7 @@ struct pl_due_source {
     struct pl_router *router;
     struct pl_due_notes *notes;
     uint32_t partition_count;
+    struct pl_script_log *log; /* NULL: failures are not logged */
 };
 
 /**

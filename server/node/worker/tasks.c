@@ -148,11 +148,11 @@ static uint64_t dispatch_due_calls(struct pl_tasks *tasks, uint64_t term)
                            tasks, &tasks->attachment) != 0)
         return POLL_MS;
     pl_attachment_deliver(tasks->attachment);
-    wait_ms =
-        pl_due_calls_dispatch(tasks->due_calls,
-                              (struct pl_due_source){ pl_attachment_router(tasks->attachment),
-                                                      source->replica->due_notes, source->partition_count },
-                              term);
+    wait_ms = pl_due_calls_dispatch(
+        tasks->due_calls,
+        (struct pl_due_source){ pl_attachment_router(tasks->attachment), source->replica->due_notes,
+                                source->partition_count, tasks->options.script_log },
+        term);
     pl_attachment_flush(tasks->attachment);
     if (tasks->options.threads || !pl_due_calls_are_under_way(tasks->due_calls))
         return wait_ms;

@@ -31,6 +31,22 @@ local MODULES = {
     } }]],
 }
 
+describe("a scheduled call whose procedure is missing #direct", function()
+  it("is among the problems while it is retried", function()
+    local _, nodes = ring.open("--voters", "1", "--scripts", scratch.scripts(MODULES))
+    finally(function()
+      ring.close()
+      scratch.clean()
+    end)
+    ring.start_in_zones(1)
+    ring.wait_for_balance("n1", 1)
+    ring.must("n1", 'PUT Calls {"Owner":1,"Call":"gone/k","At":1}')
+    cluster.wait_until("it is listed", function()
+      return nodes.n1:shell("-c", "PROBLEMS"):find "no module defines a procedure named gone"
+    end)
+  end)
+end)
+
 describe(("scheduled calls on a ring (PL_SEED=%d) #direct"):format(SEED), function()
   it("take effect once through moves and kills", function()
     math.randomseed(SEED)

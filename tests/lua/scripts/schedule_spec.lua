@@ -134,6 +134,14 @@ describe("a scheduled call", function()
     assert.are.same({ 0, 2 }, { db:count "Calls", db:count "Done" })
   end)
 
+  it("has only one attempt without retries, and takes a decimal as its time", function()
+    db:schedule("fails", {}, { owner = "ann", key = "k", retries = 0, at = perilune.decimal(START) + 1 })
+    pass(0)
+    assert.is_nil(item("fails/k").Attempts)
+    pass(1)
+    assert.are.same({ 1, START + 1 }, { item("fails/k").Attempts, item("fails/k").DeadAt })
+  end)
+
   it("is a dead letter at once if it refuses or is malformed, but not if its procedure is missing", function()
     set("refuses", {}, { key = "k" })
     for call, more in pairs { plain = { At = 1 }, ["note/time"] = { At = "now" }, ["note/args"] = { At = 1, Args = 1 },
@@ -167,6 +175,9 @@ describe("a scheduled call", function()
       ["of one type of owner"] = {} } do
       more.table, more.partition_key, more.schedule = "Other", "Owner:S", true
       assert.matches(words, select(2, db:define(more)), 1, true)
+    end
+    for _, name in ipairs { "At", "Args", "Retries", "Attempts", "Error" } do
+      assert.matches("choose another name", select(2, db:define { table = "Other", partition_key = name .. ":B", schedule = true }))
     end
     assert.matches("only a table that a Lua module defines",
       select(2, db:create_table { table = "Other", partition_key = "Owner:B", schedule = true }))

@@ -5,6 +5,7 @@
 #include "engine/script/diagnostics/diagnostics.h"
 #include "engine/script/library/bind_caller.h"
 #include "engine/script/library/library.h"
+#include "engine/script/values/bind_number.h"
 #include "model/schedule.h"
 
 #include <lauxlib.h>
@@ -63,9 +64,13 @@ static void take_options(lua_State *L, const char *method, const char *const *kn
 /* The microsecond keeps a time that is a whole millisecond from being rounded up for its binary fraction. */
 static int64_t check_time(lua_State *L, int64_t now_ms)
 {
-    int type = lua_getfield(L, OPTIONS, "at");
-    lua_Number at = type == LUA_TNUMBER ? lua_tonumber(L, -1) : 0;
+    lua_Number at;
+    int type;
 
+    lua_getfield(L, OPTIONS, "at");
+    pl_number_round_any(L, lua_gettop(L));
+    type = lua_type(L, -1);
+    at = type == LUA_TNUMBER ? lua_tonumber(L, -1) : 0;
     lua_pop(L, 1);
     if ((type != LUA_TNIL && type != LUA_TNUMBER) || !(at < (lua_Number)PL_SCHEDULE_SECONDS_END - 1))
         luaL_error(L, "schedule: at: expected seconds since 1970, below 10^11");
@@ -171,11 +176,14 @@ int pl_schedule_add(lua_State *L, const struct pl_tables *tables, const struct p
         lua_newtable(L);
         lua_replace(L, ARGS);
     }
+    if (!lua_istable(L, ARGS) && lua_type(L, ARGS) != LUA_TUSERDATA)
+        luaL_error(L, "schedule: expected the arguments as a table of names and values");
     if (tables == NULL)
         return 1;
     key_len = lua_rawlen(L, KEY);
     if (key_len > sizeof key)
-        return luaL_error(L, "schedule: key: it is too long");
+        return luaL_error(L, "schedule: key: expected at most %d bytes, with the procedure's name",
+                          PL_SORT_KEY_MAX);
     memcpy(key, lua_tostring(L, KEY), key_len);
     push_key(L, find_table(L, tables, true, checker));
     lua_pushvalue(L, ARGS);
