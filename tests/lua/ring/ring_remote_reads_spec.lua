@@ -58,23 +58,17 @@ describe("a call that reads other groups #direct", function()
   end)
 
   it("is named with the table by STATS, top and the slow log, unless it is unvalidated or writes there", function()
-    --- Returns the counts of the calls that have crossed groups to read prices.
-    local function order_in_all_shops()
-      for shop = 1, 8 do
-        for _, name in ipairs { "exact", "loose", "both" } do
-          assert.are.equal("OK", client:ask('CALL %s {"shop":%d}', name, shop))
-        end
+    for shop = 1, 8 do
+      for _, name in ipairs { "exact", "loose", "both" } do
+        assert.are.equal("OK", client:ask('CALL %s {"shop":%d}', name, shop))
       end
-      assert.are.equal("OK", client:ask 'CALL set_prices {"cents":1}')
-      local counts = {}
-      for name, each in pairs(cluster.ask("n2", "STATS").procedure_requests) do
-        assert.are.equal(each.remote_read_calls and "Prices", each.remote_reads)
-        counts[name] = each.remote_read_calls
-      end
-      return counts
     end
-    local first = order_in_all_shops() -- the nodes learn where to send these calls
-    assert.are.same({ exact = first.exact + 8, both = first.both + 8 }, order_in_all_shops())
+    assert.are.equal("OK", client:ask 'CALL set_prices {"cents":1}')
+    local seen = {}
+    for name, each in pairs(cluster.ask("n2", "STATS").procedure_requests) do
+      seen[name] = each.remote_reads and each.remote_reads .. " " .. math.tointeger(each.remote_read_calls)
+    end
+    assert.are.same({ exact = "Prices 8", both = "Prices 8" }, seen)
     assert.matches("procedure=exact [^\n]* remote_reads=Prices", cluster.logs())
     local said = server.run("top", "--connect", nodes.n1.address, "--interval", "0.2")
     assert.matches("\nPROCEDURE [^\n]* CROSSES GROUPS TO READ\n.*exact [^\n]* Prices\n", said)

@@ -364,18 +364,36 @@ static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
                                           &shard->evaluator.view) == PL_ECONFLICT);
 }
 
-/* See `remote_read_id` of struct pl_reply_call. A session is named only if no other read is remote, because no option avoids its read. */
+/* Of another group, only one partition is known to be in one place. */
+static bool writes_in_one_group(const struct pl_cross_group *x, const struct pl_operation *call)
+{
+    uint16_t first = call->children[0].plan.partition;
+
+    for (uint32_t i = 1; i < call->child_count; i++) {
+        uint16_t partition = call->children[i].plan.partition;
+
+        if (partition != first && (x->routes.epochs[first] == 0 || x->routes.epochs[partition] == 0))
+            return false;
+    }
+    return true;
+}
+
+/*
+ * See `remote_read_id` of struct pl_reply_call. The call may have run in the group of that read. A session is named only if no other
+ * read is remote, because no option avoids its read.
+ */
 static uint32_t find_remote_read(const struct pl_cross_group *x, const struct pl_operation *call)
 {
     struct pl_bytes reads = call->plan.commit->reads, own = pl_commit_own_reads(call->plan.commit);
     struct pl_read read;
+    bool writes_here;
     uint32_t id = 0;
 
-    for (uint32_t i = 0; i < call->child_count; i++)
-        if (x->routes.epochs[call->children[i].plan.partition] == 0)
-            return 0;
-    while (call->child_count > 0 && pl_read_set_take(&reads, &read)) {
-        if (x->routes.epochs[pl_get_be16(read.place.key.data)] != 0)
+    if (call->child_count == 0 || !writes_in_one_group(x, call))
+        return 0;
+    writes_here = x->routes.epochs[call->children[0].plan.partition] != 0;
+    while (pl_read_set_take(&reads, &read)) {
+        if ((x->routes.epochs[pl_get_be16(read.place.key.data)] != 0) == writes_here)
             continue;
         id = pl_get_be32(read.place.key.data + PL_KEY_KIND_BYTES);
         if (reads.len < own.len)
