@@ -152,6 +152,11 @@ describe("declared arguments", function()
     }, db:stats().defined_procedures)
   end)
 
+  it("may be a table with only run", function()
+    assert(db:define { procedures = { bare = { run = function(_, args) return args.n end } } })
+    assert.are.equal(7, db:call("bare", { n = 7 }))
+  end)
+
   it("must be well formed", function()
     for procedure, message in pairs {
       [{ args = {} }] = "procedures.p.run: expected a function",

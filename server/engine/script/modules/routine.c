@@ -159,7 +159,8 @@ static int read_procedure(const struct pl_definition_reader *l, const cJSON *pro
         return pl_definition_wrong(
             l, &at, "expected a function, or a table with args and run: write \"run =\" before the function");
     if (pl_json_get(procedure, "args") == NULL && pl_json_get(procedure, "result") == NULL &&
-        pl_json_get(procedure, "callers") == NULL && pl_json_get(procedure, "route") == NULL)
+        pl_json_get(procedure, "callers") == NULL && pl_json_get(procedure, "route") == NULL &&
+        (pl_json_get(procedure, "run") == NULL || cJSON_GetArraySize(procedure) > 1))
         return pl_definition_wrong(l, &at, "expected a function%s",
                                    cJSON_IsObject(procedure) ? ", or a table with args and run" : "");
     rc = pl_definition_check_fields(l, &at, procedure, known);

@@ -105,6 +105,8 @@ static int set_metatable(lua_State *L)
 {
     int type = lua_type(L, 2);
 
+    if (!lua_istable(L, 1) && pl_item_view_test(L, 1) != NULL)
+        return luaL_argerror(L, 1, "table expected, got perilune.item: pass perilune.copy(item)");
     luaL_checktype(L, 1, LUA_TTABLE);
     if (is_false(L, 2) && answers_of_call(L)->is_false_of_set && !lua_getmetatable(L, 1)) {
         pl_table_mark_set(L, 1);
