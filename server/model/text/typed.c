@@ -150,6 +150,12 @@ static bool continues_run(struct pl_bytes text, const struct part *part)
     return true;
 }
 
+/* O'Neill and can't are other words than Neill and can, but women's is not. */
+static bool changes_word(const struct part *part)
+{
+    return part->follows_apostrophe && !pl_bytes_equal(part->spelling, pl_str("s"));
+}
+
 static void add_run(struct pl_buf *out, const struct part *first, const struct part *end)
 {
     bool is_code = first->joined.len == 0 || first->joined_end != end[-1].joined_end;
@@ -162,6 +168,7 @@ static void add_run(struct pl_buf *out, const struct part *first, const struct p
             is_code |= run[len - 1] >= '0' && run[len - 1] <= '9';
         }
         run[len++] = ' ';
+        is_code |= changes_word(part);
     }
     if (len > 0)
         add_note(out, is_code ? PL_NOTE_CODE : PL_NOTE_COMPOUND, pl_bytes(run, len - 1));

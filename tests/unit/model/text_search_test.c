@@ -512,6 +512,7 @@ static void what_was_typed_comes_first(void)
 
     CHECK(gap > 0 && gap < score_of("universe", "a universe") - score_of("universe", "a very big universe"));
     CHECK(score_of("wifi ", "WiFi router") > score_of("wifi ", "Wi-Fi"));
+    CHECK(fabs(score_of("O'Neill ", "O'Neill") - score_of("O'Neill ", "Neill o") - idf / 2) < 1e-9);
     CHECK(score_of("women ", "women's") == score_of("women ", "women s"));
     CHECK(score_of("c++", "a long text about C++") > score_of("c++", "C") &&
           score_of("c ", "in C") > score_of("c ", "C#"));
