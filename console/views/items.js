@@ -22,6 +22,7 @@ import { PAGE_HITS, hitTable, readHits, textFields, textIndexesOf } from "./item
 
 const PAGE_SIZES = [25, 50, 100, 250];
 const DEFAULT_PAGE_SIZE = 50;
+const FORM_IS_IGNORED = "A text search does not use the keys and filters of the form above.";
 // A filter can reject millions of items. After this many, or this time, the user decides whether the search goes on.
 const SCANNED_MAX = 100_000;
 const SEARCH_MS = 3000;
@@ -144,10 +145,14 @@ function showItems(table, { query, signal }) {
     isEditing = false;
   }
 
+  /** Hits stand below the form with the keys and filters, which could be taken to narrow them. */
+  const ignoresForm = () => request.verb === "SEARCH" && /^$| WHERE | FILTER /.test(written(search) ?? "");
+
   /** Opens a dialog about all results, unless the form shows another search than the one that has found them. @param {() => Promise<unknown>} open */
   function withAllResults(open) {
     fill(errors);
     if (results.hasAttribute("aria-busy")) return showError("The search is still running. Wait for its results.");
+    if (ignoresForm()) return showError(`${FORM_IS_IGNORED} Remove them first.`);
     return written(searched.fields) === searched.line ? open().catch(showError) : showError("The search above has changed since these results were read. Run it first.");
   }
 
@@ -245,7 +250,8 @@ function showItems(table, { query, signal }) {
       return [selected?.box(item), button(labelOf(key), () => edit(key), { kind: "quiet", name: `Open ${labelOf(key)}` })];
     };
     return h("section", { class: "stack hits", "aria-label": "Hits of the text search" },
-      h("div", { class: "actions" }, h("p", { class: "muted", role: "status" }, `${plural(hits.length, "hit")} for ${found.text}`),
+      ignoresForm() && h("p", { class: "notice warn" }, FORM_IS_IGNORED),
+      h("div", { class: "actions" }, h("p", { class: "muted", role: "status" }, `${hasMore ? "The first " : ""}${plural(hits.length, "hit")} for ${found.text}`),
         h("div", { class: "actions push" }, exportButtons(items))),
       h("div", { class: "stack item-grid" }, h("div", { class: "actions" }, selected?.controls), hitTable(table, found, hits, firstCell)),
       hasMore && h("div", {}, button("More hits", () => inPlace(() => turn({ limit: hits.length + PAGE_HITS })))));

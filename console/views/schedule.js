@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The pending and the failed scheduled calls, at `#/live?tab=schedule`.
 import { ApiError, denial, line } from "../lib/api.js";
-import { keysOf, listTables } from "../lib/catalog.js";
+import { describe, keysOf, listTables } from "../lib/catalog.js";
 import { announce, badge, card, dataTable, fill, h, toast } from "../lib/dom.js";
 import { count, time } from "../lib/format.js";
 import { button, formDialog } from "../lib/forms.js";
@@ -96,7 +96,8 @@ export function showCallsOf(table, signal) {
 
 /** @param {AbortSignal} signal */
 export async function showSchedule(signal) {
-  const tables = (await listTables(signal)).filter((table) => table.schedule);
+  const candidates = (await listTables(signal)).filter((table) => table.sort_key === "Call:S"); // only DESCRIBE has `schedule`
+  const tables = (await Promise.all(candidates.map(({ table }) => describe(table, signal)))).filter((table) => table.schedule);
   return tables.length > 0 ? tables.map((table) => showCallsOf(table, signal))
     : card("Scheduled calls", null, empty("There are no scheduled calls", h("p", {}, "They need a table that a Lua module defines with schedule = true.")));
 }

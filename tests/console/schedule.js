@@ -57,7 +57,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
 
   it("leads from Health to a failed call, whose retry runs once", async () => {
     const { page, server } = at;
-    await later(server, { key: "c", text: HOSTILE, at: 1 });
+    await later(server, { key: "c", text: HOSTILE, at: 0 });
     await visit(page, "#/health");
     await page.getByRole("link", { name: "Calls/Dead" }).click();
     await eventually(() => namesIn(page, FAILED), ["note/c"]);
@@ -75,7 +75,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.equal((await resultOf(server, "COUNT Calls")).count, 0);
 
     await run(server, 'DEL Notes {"Id":"open"}');
-    await later(server, { key: "d", at: 1 });
+    await later(server, { key: "d", at: 0 });
     await eventually(() => namesIn(page, FAILED), ["note/d"]);
     await run(server, 'PUT Notes {"Id":"open"}');
     await press(page, "Retry note/d of ann");
@@ -104,7 +104,7 @@ suite("scheduled calls with a key that may only read", () => {
     writeFileSync(join(folder.path, "tables", "notes.lua"), NOTES);
     const server = await startNode(...folder.flags);
     t.after(() => server.stop());
-    await later(server, { key: "a", at: 1 }, "root");
+    await later(server, { key: "a", at: 0 }, "root");
     const page = await open(t, server, "#/live?tab=schedule", { key: "reader" });
     await eventually(() => namesIn(page, FAILED), ["note/a"]);
     for (const name of ["Retry note/a of ann", "Cancel note/a of ann"]) assert.ok(await page.getByRole("button", { name }).isDisabled(), name);

@@ -75,6 +75,12 @@ suite("the text search", () => {
     await page.getByLabel("Format").selectOption("jsonl");
     const [file] = await Promise.all([page.waitForEvent("download"), press(dialog, "Download")]);
     assert.equal((await readFile(await file.path(), "utf8")).match(/"jam/g).length, 128);
+    await press(page, "Add filter");
+    await page.getByLabel("Filter by attribute").fill("Body");
+    await page.getByRole("group", { name: "Filter" }).getByLabel("Value", { exact: true }).fill("jam");
+    await press(page, "Delete all…");
+    await page.getByText("A text search does not use the keys and filters of the form above. Remove them first.").waitFor();
+    await press(page, "Remove the filter");
     await press(page, "Delete all…");
     await page.getByLabel("Type Notes to confirm").fill("Notes");
     await press(dialog, "Delete");
