@@ -10,6 +10,7 @@ local server = require "server"
 local surroundings = require "surroundings"
 
 local BEGIN_MS = 1767225600000 -- 2026-01-01
+local AFTER_ALL_FILES_MS = 4102444800000 -- a RELOAD compares the times of files with the clock
 local MINUTE_MS, HOUR_MS = 60 * 1000, 60 * 60 * 1000
 
 -- Asks each line of a text, none of which may be refused. One that begins with a bracket or a quote goes on with the
@@ -1732,6 +1733,24 @@ return {
       say.at(BEGIN_MS + 2 * HOUR_MS)
       say.await("COUNT Rings", '"count":1,')
       say "SCAN Calls"
+    end,
+  },
+  {
+    name = "former_modules", format = 4, scripts = "rocks", -- the files are modules that the cluster has replaced
+    make = function(stage)
+      local module = stage.folder .. "/scripts/later.lua"
+      stage:serve(AFTER_ALL_FILES_MS, "--peer", "127.0.0.1:0")
+      await(stage, 'PUT Files {"Name":"a"}', "^OK")
+      assert(io.open(module, "w")):write('return { table = "Later", partition_key = "Id:N" }'):close()
+      tell(stage, "RELOAD")
+      stage:kill()
+      assert(os.remove(module))
+    end,
+    ask = function(say)
+      say.at(AFTER_ALL_FILES_MS + MINUTE_MS)
+      say.await('PUT Later {"Id":1}', "^OK")
+      say "RELOAD"
+      all(say, "SCAN Later\ncheck")
     end,
   },
 }
