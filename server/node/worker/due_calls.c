@@ -354,7 +354,10 @@ static void got_item(struct pl_operation *get)
     flight->calls->under_way--;
     if (get->plan.has_waited)
         pl_router_read_after_wait(flight->calls->source.router, get);
-    go_on_with_item(flight);
+    if (get->reply.rc == PL_EMOVED) /* the partition may be back, and its survey has skipped this */
+        pl_list_append(&flight->calls->ready, &flight->turn);
+    else
+        go_on_with_item(flight);
 }
 
 /* Its entry was read. */
