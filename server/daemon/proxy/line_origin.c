@@ -208,6 +208,13 @@ static void leave_if_cut_off(struct lane *lane, int rc)
     }
 }
 
+/* A call without a caller gets that code too, with another message. */
+static bool asks_for_key(struct pl_origin_reply reply)
+{
+    return reply.rc == PL_ENEEDAUTH &&
+           pl_bytes_equal(reply.sentence, pl_str(pl_error_sentence(PL_ENEEDAUTH)));
+}
+
 static void deliver(struct pl_origin_request *request, int rc, const struct pl_reason *why,
                     struct pl_origin_reply reply)
 {
@@ -216,7 +223,7 @@ static void deliver(struct pl_origin_request *request, int rc, const struct pl_r
         fail(request, rc, pl_error_sentence(rc), pl_reason_text(why, rc));
     else if (rc != 0)
         fail(request, PL_ECLOSED, "the origin is unavailable", pl_reason_text(why, rc));
-    else if (reply.rc == PL_ENEEDAUTH)
+    else if (asks_for_key(reply))
         fail(request, PL_ECLOSED, "the origin asks for an access key", "start the cache with --origin-user");
     else if (reply.rc == PL_EDENIED)
         deny(request, reply);

@@ -90,7 +90,7 @@ local FOLDERS = {
   { "daemon/gateway", "protocol/http", "protocol/line", "daemon/loop", "daemon/line", "daemon/http" },
   { "daemon/cache" },
   { "daemon/proxy", "engine/execute", "node/router", "protocol/net", "protocol/line", "protocol/http",
-    "protocol/dynamo", "daemon/loop", "daemon/line", "daemon/http", "daemon/cache" },
+    "protocol/access", "protocol/dynamo", "daemon/loop", "daemon/line", "daemon/http", "daemon/cache" },
   { "daemon/admin", "node", "protocol/net", "protocol/http", "daemon/loop", "daemon/http", "daemon/cache",
     "daemon/membership", "daemon/gateway" },
   { "daemon", "storage/disk", "engine/execute", "node", "node/backup", "protocol/net", "protocol/access",
