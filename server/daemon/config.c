@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "daemon/config_ports.h"
 #include "daemon/membership/roster.h"
+#include "protocol/net/tls.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -624,13 +625,24 @@ static int check_private(const char *what, const char *path, struct pl_reason *w
                          what, path);
 }
 
+/* A certificate in the key's place is public, and has a better message. */
+static int check_tls_key(const char *chain_path, const char *key_path, struct pl_reason *why)
+{
+    int rc = check_private("the key of --tls-key", key_path, why);
+    struct pl_tls_keys *keys;
+
+    if (rc != 0 && chain_path != NULL && pl_tls_keys_new_server(chain_path, key_path, &keys, why) == 0)
+        pl_tls_keys_free(keys);
+    return rc;
+}
+
 int pl_config_check_secrets(const struct pl_config *config, struct pl_reason *why)
 {
     int rc =
         check_private("a configuration with access keys", config->file_has_keys ? config->file : NULL, why);
 
     if (rc == 0)
-        rc = check_private("the key of --tls-key", config->server.tls_key, why);
+        rc = check_tls_key(config->server.tls_cert, config->server.tls_key, why);
     return rc != 0 || config->is_cache
                ? rc
                : check_private("the file of --script-settings", config->engine.script_settings, why);
