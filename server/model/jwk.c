@@ -126,7 +126,7 @@ int pl_jwk_read_set(struct pl_bytes json, struct pl_buf *keys)
 {
     cJSON *set = json.len == 0 ? NULL : cJSON_ParseWithLength(json.data, json.len);
     const cJSON *all = cJSON_IsObject(set) ? pl_json_get(set, "keys") : NULL;
-    bool is_set = cJSON_IsArray(all);
+    bool is_set = all != NULL && cJSON_IsArray(all);
     uint32_t count = 0;
 
     for (const cJSON *jwk = is_set ? all->child : NULL; jwk != NULL && count < KEYS_MAX; jwk = jwk->next)

@@ -10,9 +10,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void append_encoded(struct pl_buf *token, const char *text)
 {
     size_t len = sodium_base64_ENCODED_LEN(strlen(text), sodium_base64_VARIANT_URLSAFE_NO_PADDING);
-    char *encoded = sodium_bin2base64(malloc(len), len, (const uint8_t *)text, strlen(text),
-                                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+    char *encoded = malloc(len);
 
+    sodium_bin2base64(encoded, len, (const uint8_t *)text, strlen(text),
+                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
     pl_buf_append_format(token, "%s.", encoded);
     free(encoded);
 }

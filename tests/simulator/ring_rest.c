@@ -202,9 +202,9 @@ void ring_check_data(struct ring *ring)
     struct replica *owners[RING_PARTITIONS];
     uint64_t sum = 0, claim_sum = 0;
 
-    for (uint16_t p = 0; p < RING_PARTITIONS; p++) {
-        owners[p] = find_owner(ring, p);
-        claim_sum += ring_claims_sum(owners[p], p);
+    for (int p = 0; p < RING_PARTITIONS; p++) {
+        owners[p] = find_owner(ring, (uint16_t)p);
+        claim_sum += ring_claims_sum(owners[p], (uint16_t)p);
     }
     if (ring->has_schedule)
         ring_schedule_check(ring, owners);

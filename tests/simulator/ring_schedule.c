@@ -374,7 +374,7 @@ void ring_schedule_check(struct ring *ring, struct replica *const owners[RING_PA
 {
     uint64_t sum = 0;
 
-    for (uint16_t p = 0; p < RING_PARTITIONS; p++)
+    for (uint16_t p = 0; p < (uint16_t)RING_PARTITIONS; p++)
         sum += sum_items(owners[p], p, RING_FATES_TABLE, hash_open_fate) -
                sum_items(owners[p], p, RING_CALLS_TABLE, hash_dead_letter);
     if (sum != 0)

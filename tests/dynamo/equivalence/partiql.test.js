@@ -278,7 +278,7 @@ function select(c, table) {
 }
 
 const bytesOf = (value) => (value.B ? Buffer.from(value.B, "base64") : Buffer.from(value.S ?? ""));
-const ascending = (a, b) => Buffer.compare(bytesOf(a), bytesOf(b));
+const ascending = (a, b) => (a.N ? Number(a.N) - Number(b.N) : Buffer.compare(bytesOf(a), bytesOf(b)));
 
 /** Several values of the partition key are several queries in ascending order, however long the pages. */
 function selectOfSeveral(c, table) {

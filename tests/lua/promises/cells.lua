@@ -149,6 +149,7 @@ function cells.check_control(row)
   elseif not row.spoil then
     local owner, key = definitions.find(db.subjects[cell.name].definition, row.path)
     owner[key] = row.instead
+    if row.path == "sort_key" then owner.indexes.ByRank = nil end -- a local index needs one
   end
   db:set_up()
   prepare(db, { cell })

@@ -402,7 +402,7 @@ add { name = "restoring a salvage #long", uses = "backup restore", HELD_BACK, NE
     for _, subject in ipairs(db.subjects) do
       if not subject.definition.throughput then
         db.here:must("PUT %s %s RAW", subject.name, { Org = "victim", Id = "x", Text = "to-be-damaged",
-          Call = "victim/x", At = 9e10, Caller = "victim", Session = "x" })
+          Call = "victim/x", At = subject.definition.schedule and 9e10 or nil, Caller = "victim", Session = "x" })
       end
     end
     db:stop "us"

@@ -115,7 +115,7 @@ describe("Prometheus #long #direct", function()
     write(scripts .. "/things.lua", MODULE)
     local elsewhere = cluster.free_address()
     folder, nodes = ring.open("--admin", "127.0.0.1:0", "--partitions", "16", "--scripts", scripts,
-      "--regions", "eu=" .. elsewhere)
+      "--regions", "eu=" .. elsewhere, "--gateway", "127.0.0.1:0")
     ring.start_in_zones(4)
     other_region = assert(server.start(folder .. "/eu.log", "--data", folder .. "/eu", "--listen", elsewhere,
       "--region", "eu", "--regions", "us-east-1=" .. nodes.n1.address))

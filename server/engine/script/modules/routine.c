@@ -115,7 +115,7 @@ static int read_callers(const struct pl_definition_reader *reader, const struct 
     if (callers == NULL && !is_route)
         return 0;
     for (enum pl_callers each = PL_CALLERS_SIGNED_IN; each <= PL_CALLERS_ANYONE; each++)
-        if (cJSON_IsString(callers) && strcmp(callers->valuestring, pl_callers_word(each)) == 0)
+        if (strcmp(pl_json_get_text(procedure, "callers", ""), pl_callers_word(each)) == 0)
             out->callers = each;
     if (out->callers == PL_CALLERS_TRUSTED)
         return pl_definition_expected(reader, &at, "\"anyone\" or \"signed_in\"", callers);
