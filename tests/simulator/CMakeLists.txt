@@ -90,7 +90,7 @@ endforeach()
 
 # Scheduled calls that are lost, run twice or run early.
 pl_test(simulator/ring_schedule ring_simulator --schedule)
-foreach(name schedule_misses_gained_partition schedule_runs_changed_item schedule_runs_early)
+foreach(name schedule_deletes_failed_call schedule_runs_changed_item schedule_runs_early)
   pl_mutant_program(${name} ring_simulator $<TARGET_OBJECTS:planted_${name}>)
   pl_must_fail(${name} ${name} --schedule 500 1)
 endforeach()

@@ -736,6 +736,8 @@ static void create_new_tables(struct run *run)
     }
     while (!failed(run) && !ring->schema.has_accounts) {
         pass_ms(run);
+        if (ring->machines.now_ms % (SETTLE_MS / 4) == 0)
+            run->upgrade_ms = 1; /* a leader may have crashed with the request */
         if (ring->machines.now_ms > SETTLE_MS)
             RING_FAIL(ring, "the tables are not created");
     }
