@@ -1,11 +1,11 @@
-// Are more nodes faster for clients with one request in flight? docs/internals/benchmarks.md has the method.
+// Do more nodes serve more gets, and what does an idle ring cost? docs/internals/benchmarks.md has the method.
 //
-//   node bench/scaling.mjs [capacity] [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
-import { dirname } from "node:path";
+//   node bench/scaling.mjs [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
 import { parseArgs } from "node:util";
 import { limitCpu } from "./support/cgroup.mjs";
-import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
+import { cpuSeconds, Nodes, pause, PROGRAM } from "./support/nodes.mjs";
 import { cellsOf, measurePairs, printHead, printRow, untilIdle } from "./support/pairs.mjs";
+import { anyPorts, loadRing, routedPorts, startRing } from "./support/rings.mjs";
 
 /** @typedef {{ size: number, program: string }} Setup */
 /** @typedef {Record<string, number>} Results of one run, by the titles of their rows */
@@ -15,14 +15,10 @@ const { values: { beside, quick }, positionals } =
   parseArgs({ options: { beside: { type: "string" }, quick: { type: "boolean" } }, allowPositionals: true });
 const [KEYS, SECONDS, PAIRS] = quick ? [1000, 0.5, 1] : [20000, 2, 5];
 const [QUOTA_US, PERIOD_US] = [1200, 10000];
-const CLIENTS_PER_GROUP = 64, CHECKPOINT_THREADS = /^pl-(checkpoint|prepare|space)/;
-const INDEXED = { partition_key: "K:S", indexes: { ByGroup: { partition_key: "G:S", sort_key: "K:S" } }, stream: "new_and_old_images" };
-// The load generator replaces these bytes by a key's digits and by a value.
-const PLAIN_PUT = ["--operation", "put"], INDEXED_PUT = ["--pattern", 'PUT Indexed {"K":"k\x01","G":"g\x01","V":"\x03"}\n'];
+const CLIENTS_PER_GROUP = 64;
 
 /** @type {Record<string, { measure: Measure, sizes: number[], prepare?: (nodes: Nodes) => void }>} */
 const PARTS = {
-  capacity: { measure: measureCapacity, sizes: [6, 12] },
   quotas: { measure: measureUnderQuotas, sizes: [6, 12], prepare: limitNodes },
   idle: { measure: measureIdle, sizes: [quick ? 6 : 12] },
 };
@@ -36,67 +32,18 @@ const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 /** @param {Nodes} nodes */
 const serversOf = (nodes) => [...nodes.running.values()];
 
-/** The load generator's options for clients that connect to any node. @param {Nodes} nodes */
-const anyPorts = (nodes) => serversOf(nodes).flatMap(({ line }) => ["--port", line]);
-
-/**
- * The same for clients that know the groups: each node is asked only for the keys that it holds, or only for those that it leads.
- * @param {Nodes} nodes
- * @param {"members" | "leaders"} to
- */
-async function routedPorts(nodes, to) {
-  /** @type {{ partitions: number, groups: { leader: string, followers: string[], partitions: number[] }[] }} */
-  const ring = await nodes.ask("n1", "RING LEADERS");
-  return [...nodes.running].flatMap(([name, { line }]) => {
-    const held = ring.groups.flatMap((group) => [group.leader, ...to === "members" ? group.followers : []].includes(name) ? group.partitions : []);
-    const flags = Array.from({ length: ring.partitions }, (_, partition) => Number(held.includes(partition))).join("");
-    return held.length > 0 ? ["--port", line, "--holds", flags] : [];
-  });
-}
-
-/**
- * @param {(string | number)[]} ports
- * @param {...(string | number)} options of the load generator
- * @returns {Promise<{ per_second: number, sent: number }>}
- */
-async function load(ports, ...options) {
-  const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", "line", "--keys", KEYS, "--order-key", ...ports, ...options].map(String));
-  const result = JSON.parse(stdout);
-  if (result.empty > 0) throw new Error(`items are missing: ${stdout}`);
-  return result;
-}
+/** @param {(string | number)[]} ports @param {...(string | number)} options of the load generator */
+const load = (ports, ...options) => loadRing("--keys", KEYS, "--order-key", ...ports, ...options);
 
 /** @param {Nodes} nodes */
 const clientsOf = (nodes) => ["--connections", CLIENTS_PER_GROUP * nodes.running.size / 3];
 
 /** @param {Nodes} nodes @param {Setup} setup */
-async function startRing(nodes, { size, program }) {
-  for (let i = 0; i < size; i++) await nodes.start(`n${i + 1}`, { program, options: ["--name", `n${i + 1}`, "--zone", "abc"[i % 3]] });
-  await until(`${size} nodes are balanced`, async () => {
-    const ring = await nodes.ask("n1", "RING");
-    return ring.balanced && ring.nodes.length === size && ring.voters.length >= 3 && ring.groups.length >= size / 3;
-  });
-  await nodes.ask("n1", "RING PAUSE"); // no partition may move during a run
+async function startFilled(nodes, { size, program }) {
+  await startRing(nodes, size, () => ({ program }));
   await nodes.ask("n1", 'CREATE Bench {"partition_key":"K:S"}');
-  await nodes.ask("n1", `CREATE Indexed ${JSON.stringify(INDEXED)}`);
-  for (const put of [PLAIN_PUT, INDEXED_PUT]) await load(anyPorts(nodes), "--load", ...put, "--pipeline", 16);
+  await load(anyPorts(nodes), "--load", "--operation", "put", "--pipeline", 16);
   await Promise.all(serversOf(nodes).map(untilIdle));
-}
-
-/** The puts a second that would fill one core of the busiest node. @param {Nodes} nodes @param {(string | number)[]} ports @param {string[]} put */
-async function capacityOf(nodes, ports, put) {
-  const used = () => serversOf(nodes).map(({ pid }) => cpuSeconds(pid, CHECKPOINT_THREADS)), before = used();
-  const { sent } = await load(ports, ...put, ...clientsOf(nodes), "--seconds", SECONDS, "--warmup", 0);
-  return sent / Math.max(...used().map((seconds, i) => seconds - before[i]));
-}
-
-/** @type {Measure} */
-async function measureCapacity(nodes) {
-  return {
-    "plain puts": await capacityOf(nodes, anyPorts(nodes), PLAIN_PUT),
-    "plain puts, from clients at the leaders": await capacityOf(nodes, await routedPorts(nodes, "leaders"), PLAIN_PUT),
-    "puts with a global index and a stream": await capacityOf(nodes, anyPorts(nodes), INDEXED_PUT),
-  };
 }
 
 /** @param {Nodes} nodes */
@@ -135,11 +82,11 @@ async function measureIdle(nodes) {
 /** @param {number} size @param {(typeof PARTS)[string]} part */
 async function compare(size, { measure, prepare }) {
   const setups = [{ size, program: PROGRAM }, beside ? { size, program: beside } : { size: 3, program: PROGRAM }];
-  const rings = setups.map((_, i) => new Nodes(`${directory}/${i}`, ["--ring", "--log-level", "error", "--election-timeout-ms", "2000"]));
+  const rings = setups.map((_, i) => new Nodes(`${directory}/${i}`, ["--log-level", "error", "--election-timeout-ms", "2000"]));
   /** @type {Results[][]} */
   const results = [[], []];
   try {
-    for (const [i, nodes] of rings.entries()) await startRing(nodes, setups[i]);
+    for (const [i, nodes] of rings.entries()) await startFilled(nodes, setups[i]);
     if (!quick) await pause(5500); // after 5 s without writes, the nodes make a checkpoint
     for (const nodes of rings) prepare?.(nodes);
     for (const nodes of quick ? [] : rings) await measure(nodes); // the first run also pays for new memory and journal segments

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
-import { Agent, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { parseArgs } from "node:util";
-import { CONNECTIONS, startPerilune, startRedis, VALUE_BYTES } from "../support/contenders.mjs";
+import { startPerilune, startRedis, VALUE_BYTES } from "../support/contenders.mjs";
 import { cpuSeconds, freePort, memory, PROGRAM, until } from "../support/nodes.mjs";
 import { cellsOf, measurePairs, printHead, printRow, rounded, verdict } from "../support/pairs.mjs";
 import { launch } from "../support/server.mjs";
+import { agent, call, post, repeat } from "./requests.mjs";
 
 /**
  * @typedef {object} Site
@@ -23,33 +23,7 @@ const { values, positionals: [place] } = parseArgs({ allowPositionals: true, opt
 if (!place) throw new Error("usage: gateway.mjs DIRECTORY [--quick]");
 const directory = `${place}/gateway`;
 const [PAIRS, REQUESTS, VIEWERS, UPDATES, SOCKETS] = values.quick ? [1, 500, 100, 3, 200] : [7, 30000, 2000, 20, 10000];
-const agent = new Agent({ keepAlive: true }), NOTE = "x".repeat(VALUE_BYTES);
-
-/**
- * @param {Site} site
- * @param {string} path below /perilune/
- * @param {string} session
- * @param {object} args
- * @returns {Promise<import("node:http").IncomingMessage>}
- */
-async function post({ port }, path, session, args) {
-  const headers = { "content-type": "application/json", authorization: `Bearer ${session}`, ...(path.startsWith("call") && { "idempotency-key": crypto.randomUUID() }) };
-  const [response] = await once(request({ host: "127.0.0.1", port, path: `/perilune/${path}`, method: "POST", headers, agent }).end(JSON.stringify(args)), "response");
-  assert.equal(response.statusCode, 200);
-  return response;
-}
-
-/**
- * Runs `count` steps, as many at a time as there are connections.
- * @param {number} count
- * @param {(i: number) => Promise<unknown>} step
- */
-async function repeat(count, step) {
-  let next = 0;
-  await Promise.all(Array.from({ length: CONNECTIONS }, async () => {
-    while (next < count) await step(next++);
-  }));
-}
+const NOTE = "x".repeat(VALUE_BYTES);
 
 /** @type {Site["view"]} */
 async function viewBySocket({ port }, session, show) {
@@ -70,7 +44,7 @@ async function viewBySocket({ port }, session, show) {
 
 /** @type {Site["view"]} */
 async function viewByEvents(site, session, show) {
-  const events = await post(site, "read/board", session, {});
+  const events = await post(site.port, "read/board", session, {});
   events.on("data", (event) => show(JSON.parse(String(event).slice("data: ".length))));
   return () => events.destroy();
 }
@@ -106,7 +80,7 @@ async function measureCpu({ pids }, count, work) {
  * @param {object} args
  */
 const measureRequest = (site, path, args) =>
-  measureCpu(site, REQUESTS, () => repeat(REQUESTS, async (i) => text(await post(site, path, site.sessions[i % VIEWERS], args))));
+  measureCpu(site, REQUESTS, () => repeat(REQUESTS, async (i) => text(await post(site.port, path, site.sessions[i % VIEWERS], args))));
 
 /** @param {Site} site */
 async function measureUpdate(site) {
@@ -115,7 +89,7 @@ async function measureUpdate(site) {
   const result = await measureCpu(site, UPDATES * VIEWERS, async () => {
     for (let update = 1; update <= UPDATES; update++) {
       newest = crypto.randomUUID();
-      await text(await post(site, "call/announce", site.sessions[0], { text: newest }));
+      await call(site.port, "announce", site.sessions[0], { text: newest });
       await until("all viewers have the update", async () => shown === update * VIEWERS);
     }
   });
@@ -134,7 +108,7 @@ await once(web.lines, "line");
 /** @type {Site[]} */
 const sites = [{ port: ports[0], pids: [perilune.pid], sessions: [], view: viewBySocket }, { port: ports[1], pids: [web.pid, redis.pid], sessions: [], view: viewByEvents }];
 for (const site of sites)
-  await repeat(VIEWERS, async (i) => (site.sessions[i] = JSON.parse(await text(await post(site, "call/enter", "", { name: `user ${i}` })))));
+  await repeat(VIEWERS, async (i) => (site.sessions[i] = await call(site.port, "enter", "", { name: `user ${i}` })));
 
 const emptyBytes = memory(perilune.pid, "RssAnon"), endViewers = await openViewers(sites[0], SOCKETS, () => {});
 console.log(`${SOCKETS} sockets, each with a subscription, take ${rounded((memory(perilune.pid, "RssAnon") - emptyBytes) / 1e6)} MB`);

@@ -81,13 +81,15 @@ export async function startMemcached() {
   return { pid, port, protocol: "memcached", stop };
 }
 
-/** Returns the path of its program. */
-export async function installDynalite() {
-  const version = "4.0.0";
-  const prefix = `build/bench/http/npm/${version}`;
-  if (!existsSync(prefix)) await run("npm", ["install", "--silent", "--no-audit", "--no-fund", "--prefix", prefix, `dynalite@${version}`]);
-  return `${prefix}/node_modules/.bin/dynalite`;
+/** Returns the folder that has their node_modules. @param {...string} packages as NAME@VERSION */
+export async function installPackages(...packages) {
+  const prefix = absolute(`build/bench/npm/${packages.join("+")}`);
+  if (!existsSync(prefix)) await run("npm", ["install", "--silent", "--no-audit", "--no-fund", "--prefix", prefix, ...packages]);
+  return prefix;
 }
+
+/** Returns the path of its program. */
+export const installDynalite = async () => `${await installPackages("dynalite@4.0.0")}/node_modules/.bin/dynalite`;
 
 /** @typedef {{ per_second: number, p99_us: number, max_us: number }} Rates */
 /**

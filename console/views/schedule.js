@@ -68,7 +68,7 @@ function callsCard(table, { title, index, filter, timeName, timeTitle }, signal)
     ];
   }
 
-  /** @param {string} text @param {unknown} start */
+  /** @param {string} text @param {unknown} start @returns {HTMLElement} */
   const pageButton = (text, start) => button(text, () => ((after = start), calls.refresh()), { name: `${text} of the ${title.toLowerCase()}` });
 
   /** @param {AbortSignal} inTime */

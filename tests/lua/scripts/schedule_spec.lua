@@ -177,7 +177,8 @@ describe("a scheduled call", function()
       assert.matches(words, select(2, db:define(more)), 1, true)
     end
     for _, name in ipairs { "At", "Args", "Retries", "Attempts", "Error" } do
-      assert.matches("choose another name", select(2, db:define { table = "Other", partition_key = name .. ":B", schedule = true }))
+      local _, problem = db:define { table = "Other", partition_key = name .. ":B", schedule = true }
+      assert.matches("choose another name", problem)
     end
     assert.matches("only a table that a Lua module defines",
       select(2, db:create_table { table = "Other", partition_key = "Owner:B", schedule = true }))
