@@ -55,8 +55,8 @@ static struct pl_bytes pack_for_leader(struct reload *reload)
     const struct pl_node_roster *roster = &reload->node->cluster.roster;
     struct pl_buf *out = &reload->report;
 
-    if (!reload->has_history ||
-        (roster->all_support != NULL && !roster->all_support(roster->state, PL_FEATURE_RELEASE_8)))
+    if (!reload->has_history || roster->all_support == NULL ||
+        !roster->all_support(roster->state, PL_FEATURE_RELEASE_8))
         return pl_buf_view(&reload->scripts.packed);
     pl_buf_clear(out);
     pl_fields_put(out, WITH_HISTORY, 1);

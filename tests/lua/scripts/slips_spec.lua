@@ -56,7 +56,7 @@ local ERRORS = {
   { trigger "deliver = function(_, _, http) http.request { timeout = 1 } end", "unknown field timeout" },
   { "jobs = { j = function() end }", "a.lua:2: jobs.j: expected a table with cron and run" },
   { "jobs = { j = { cron = '* * * *', run = function() end } }", "a.lua:2: jobs.j.cron: expected 5 fields" },
-  { "procedures = { p = { run = function() end } }", "a.lua:2: procedures.p: expected a function" },
+  { "procedures = { p = { runs = function() end } }", "a.lua:2: procedures.p: expected a function" },
   { "procedures = { p = function(db) return db:scan 'Things' end }", "a.lua:2: the result of p: a function", "p" },
   { "procedures = { p = function(db) db:batch_write { Things = 1 } end }", "a.lua:2: batch_write: expected", "p" },
   { "procedures = { p = function(db) db:update('Things', { P = 'a' }, { N = 1 }) end }",
