@@ -631,7 +631,11 @@ static int check_tls_key(const char *chain_path, const char *key_path, struct pl
     int rc = check_private("the key of --tls-key", key_path, why);
     struct pl_tls_keys *keys;
 
-    if (rc != 0 && chain_path != NULL && pl_tls_keys_new_server(chain_path, key_path, &keys, why) == 0)
+    if (rc == 0 || chain_path == NULL ||
+        pl_tls_keys_new_client(key_path, &keys, &(struct pl_reason){ 0 }) != 0)
+        return rc;
+    pl_tls_keys_free(keys);
+    if (pl_tls_keys_new_server(chain_path, key_path, &keys, why) == 0)
         pl_tls_keys_free(keys);
     return rc;
 }
