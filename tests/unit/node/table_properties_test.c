@@ -67,8 +67,8 @@ static void each_field_of_a_definition_has_its_properties(void)
         { "recovery_days", PL_TABLE_HAS_HISTORY, { .history.id = 7 } },
         { "attributes", PL_TABLE_HAS_DECLARED_TYPES, { .attributes.count = 1 } },
         { "attach", 0, { .is_attached = true } },
-        { "sessions", 0, { .holds_sessions = true } },
         { "schedule", 0, { .is_schedule = true } },
+        { "sessions", 0, { .holds_sessions = true } },
     };
 
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
