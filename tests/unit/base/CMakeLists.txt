@@ -1,5 +1,6 @@
 pl_unit_test(bytes_test pl_base)
 pl_unit_test(hash_table_test pl_base)
+pl_unit_test(sorter_test pl_storage_disk)
 pl_unit_test(pace_test pl_base)
 pl_unit_test(prometheus_test pl_base)
 pl_unit_test(timed_wait_test pl_base Threads::Threads)
