@@ -1,6 +1,6 @@
-// Are more nodes faster for clients with one request in flight? docs/internals/benchmarks.md has the method.
+// Do more nodes serve more gets, and what does an idle ring cost? docs/internals/benchmarks.md has the method.
 //
-//   node bench/scaling.mjs [capacity] [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
+//   node bench/scaling.mjs [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
 import { parseArgs } from "node:util";
 import { limitCpu } from "./support/cgroup.mjs";
 import { cpuSeconds, Nodes, pause, PROGRAM } from "./support/nodes.mjs";
@@ -15,14 +15,10 @@ const { values: { beside, quick }, positionals } =
   parseArgs({ options: { beside: { type: "string" }, quick: { type: "boolean" } }, allowPositionals: true });
 const [KEYS, SECONDS, PAIRS] = quick ? [1000, 0.5, 1] : [20000, 2, 5];
 const [QUOTA_US, PERIOD_US] = [1200, 10000];
-const CLIENTS_PER_GROUP = 64, CHECKPOINT_THREADS = /^pl-(checkpoint|prepare|space)/;
-const INDEXED = { partition_key: "K:S", indexes: { ByGroup: { partition_key: "G:S", sort_key: "K:S" } }, stream: "new_and_old_images" };
-// The load generator replaces these bytes by a key's digits and by a value.
-const PLAIN_PUT = ["--operation", "put"], INDEXED_PUT = ["--pattern", 'PUT Indexed {"K":"k\x01","G":"g\x01","V":"\x03"}\n'];
+const CLIENTS_PER_GROUP = 64;
 
 /** @type {Record<string, { measure: Measure, sizes: number[], prepare?: (nodes: Nodes) => void }>} */
 const PARTS = {
-  capacity: { measure: measureCapacity, sizes: [6, 12] },
   quotas: { measure: measureUnderQuotas, sizes: [6, 12], prepare: limitNodes },
   idle: { measure: measureIdle, sizes: [quick ? 6 : 12] },
 };
@@ -46,25 +42,8 @@ const clientsOf = (nodes) => ["--connections", CLIENTS_PER_GROUP * nodes.running
 async function startFilled(nodes, { size, program }) {
   await startRing(nodes, size, () => ({ program }));
   await nodes.ask("n1", 'CREATE Bench {"partition_key":"K:S"}');
-  await nodes.ask("n1", `CREATE Indexed ${JSON.stringify(INDEXED)}`);
-  for (const put of [PLAIN_PUT, INDEXED_PUT]) await load(anyPorts(nodes), "--load", ...put, "--pipeline", 16);
+  await load(anyPorts(nodes), "--load", "--operation", "put", "--pipeline", 16);
   await Promise.all(serversOf(nodes).map(untilIdle));
-}
-
-/** The puts a second that would fill one core of the busiest node. @param {Nodes} nodes @param {(string | number)[]} ports @param {string[]} put */
-async function capacityOf(nodes, ports, put) {
-  const used = () => serversOf(nodes).map(({ pid }) => cpuSeconds(pid, CHECKPOINT_THREADS)), before = used();
-  const { sent } = await load(ports, ...put, ...clientsOf(nodes), "--seconds", SECONDS, "--warmup", 0);
-  return sent / Math.max(...used().map((seconds, i) => seconds - before[i]));
-}
-
-/** @type {Measure} */
-async function measureCapacity(nodes) {
-  return {
-    "plain puts": await capacityOf(nodes, anyPorts(nodes), PLAIN_PUT),
-    "plain puts, from clients at the leaders": await capacityOf(nodes, await routedPorts(nodes, "leaders"), PLAIN_PUT),
-    "puts with a global index and a stream": await capacityOf(nodes, anyPorts(nodes), INDEXED_PUT),
-  };
 }
 
 /** @param {Nodes} nodes */

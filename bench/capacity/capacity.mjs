@@ -1,4 +1,4 @@
-// How the capacity for writes grows with a ring. bench/ring.md has the method and the options.
+// How the capacity for writes grows with a ring. docs/internals/benchmarks.md has the method, and bench/ring.md the options.
 //
 //   node bench/capacity/capacity.mjs DIRECTORY [--quick] [--ring SHAPE]... [--work NAME]... [--beside COMMAND [--beside-work NAME]]
 import { mkdirSync, rmSync } from "node:fs";
