@@ -36,8 +36,9 @@ async function choosePlace(directory, mustStay) {
  * @param {string[]} [how.settings]
  * @param {string[]} [how.before] a command that runs the server
  * @param {boolean} [how.isKept] otherwise the directory is removed when this program ends
+ * @param {boolean} [how.hasOwner] `asOwner` then runs statements as the superuser, through a socket in the private data directory
  */
-export async function startPostgres(directory, { settings = FOR_SMALL_TABLES, before = [], isKept = false } = {}) {
+export async function startPostgres(directory, { settings = FOR_SMALL_TABLES, before = [], isKept = false, hasOwner = false } = {}) {
   const { home, root, asUser } = await choosePlace(directory, isKept);
   const [data, port] = [`${home}/data`, await freePort()];
   /** Packages that were already installed are not unpacked. @param {string} name */
@@ -51,13 +52,15 @@ export async function startPostgres(directory, { settings = FOR_SMALL_TABLES, be
     await output([...command("initdb"), "--no-sync", "--locale", "C", "--username", "postgres", data]);
     // Clients need no password, so they must not become the superuser.
     await output([...command("postgres"), "--single", "-D", data, "postgres"], "CREATE USER bench\nCREATE DATABASE bench OWNER bench\n");
-    writeFileSync(`${data}/pg_hba.conf`, "host bench bench 127.0.0.1/32 trust\n");
+    writeFileSync(`${data}/pg_hba.conf`, "host bench bench 127.0.0.1/32 trust\nlocal bench postgres trust\n");
   }
-  const options = [...SETTINGS, ...settings].map((setting) => `--${setting}`);
+  const options = [...SETTINGS, ...settings, ...hasOwner ? [`unix_socket_directories=${data}`] : []].map((setting) => `--${setting}`);
   const { pid, stop } = launch([...before, ...command("postgres"), "-D", data, "-p", `${port}`, ...options]);
   if (!isKept) process.on("exit", () => rmSync(home, { recursive: true, force: true, maxRetries: 10 }));
   const sql = (/** @type {string} */ text) =>
     output([...command("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", port, "-U", "bench"], text);
+  const asOwner = (/** @type {string} */ text) =>
+    output([...command("psql"), "-XqAt", "-v", "ON_ERROR_STOP=1", "-h", data, "-p", port, "-U", "postgres", "bench"], text);
   await until("PostgreSQL is ready", () => sql("SELECT 1").catch(() => false));
-  return { pid, port, data, stop, sql };
+  return { pid, port, data, stop, sql, asOwner };
 }
