@@ -49,6 +49,7 @@ pl_schedule(unit/engine/history_test unit/storage/planner_spread_test dynamo/dax
             lua/scripts/rebuild_spec lua/scripts/trigger_kill_spec lua/server/cache_line_spec lua/server/clients_spec
             lua/server/sorted_runs_spec lua/server/tls_spec dynamo/local/runners
             GROUPS long SECONDS 30)
+pl_schedule(lua/cli/import_sort_spec lua/cli/direct_fill_spec GROUPS long SECONDS 60)
 pl_schedule(lua/server/cold_spec GROUPS long SECONDS 60)
 pl_schedule(unit/node/cold_reads_test GROUPS long SECONDS 10)
 pl_schedule(lua/server/clients_spec_without_uring lua/server/tls_spec_without_uring GROUPS long SECONDS 30)
@@ -115,7 +116,7 @@ pl_schedule(lua/server/guest_spec SECONDS 30)
 pl_schedule(lua/server/sockets_spec SECONDS 10)
 pl_schedule(lua/server/diagnosis_spec SECONDS 15 IN_MEMORY)
 pl_schedule(lua/ring/ring_job_results_spec GROUPS long SECONDS 90)
-pl_schedule(lua/ring/ring_tokens_spec GROUPS long SECONDS 60)
+pl_schedule(lua/ring/ring_tokens_spec lua/ring/fill_progress_spec GROUPS long SECONDS 60)
 pl_schedule(lua/ring/ring_migration_upgrade_spec lua/ring/trigger_upgrade_spec SECONDS 40)
 pl_schedule(lua/ring/ring_texts_spec SECONDS 40)
 pl_schedule(lua/ring/ring_unique_spec lua/ring/ring_unique_values_spec GROUPS long WEIGHT 4 SECONDS 60)

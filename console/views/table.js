@@ -19,9 +19,10 @@ const IDLE_POLL_MS = 5000;
 const none = (text = "none") => h("span", { class: "muted" }, text);
 
 /** @param {Description} table @param {Description} state of an index, or of the expiry */
-const progress = (table, { items_done = 0 }) => [
-  h("progress", { value: items_done, max: Math.max(table.items, 1), "aria-label": "Items read" }), ` ${count(items_done)} of ${count(table.items)}`,
-];
+function progress(table, { items_done = 0, items_read = 0, phase }) {
+  const [value, label] = phase === "sorting" ? [items_read, "Items read for sorting"] : [items_done, phase ? "Items whose entries are stored" : "Items read"];
+  return [h("progress", { value, max: Math.max(table.items, 1), "aria-label": label }), ` ${phase ? `${phase}: ` : ""}${count(value)} of ${count(table.items)}`];
+}
 
 /** @param {Description} table */
 function overview(table) {

@@ -101,8 +101,8 @@
            "seconds between two reads of all data, which find damage early; 0: never")                       \
     CLUSTER(groups, TEXT, FOR_RINGS, "groups", "", 0, 0, "N",                                                \
             "groups that this node leads in a ring, from 0 to 16 (default: a third for each 8 cores)")       \
-    CLUSTER(copy_bytes_per_second, NUMBER, FOR_NODES, "copy-bytes-per-second", "67108864", 65536,            \
-            UINT64_C(1) << 40, "N", "rate limit for copying the data when this node joins")                  \
+    CLUSTER(copy_bytes_per_second, NUMBER, FOR_NODES, "copy-bytes-per-second", "0", 0, UINT64_C(1) << 40,    \
+            "N", "rate limit for copying data to this node; 0: 64 MiB while the source has clients")         \
     ENGINE(election_timeout_ms, NUMBER, FOR_NODES, "election-timeout-ms", "300", 300, 60000, "MS",           \
            "minimum time without a leader before this node starts an election")                              \
     SERVER(is_open, CHOICE, FOR_ALL, "access", "keys", 0, 0, "keys|open",                                    \

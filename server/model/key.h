@@ -117,6 +117,15 @@ static inline uint16_t pl_key_partition(uint64_t hash, uint32_t partition_count)
     return partition_count == 1 ? 0 : (uint16_t)(hash >> (64 - __builtin_ctz(partition_count)));
 }
 
+/**
+ * A number by which to sort keys with this hash, so that they come in the store's order at 64 places in turn. Plain order would
+ * keep one group of a ring busy at a time.
+ */
+static inline uint64_t pl_key_spread_order(uint64_t hash)
+{
+    return hash << 6 | hash >> 58;
+}
+
 /** Which table or index the entries belong to, and how many partitions there are. */
 struct pl_keyspace {
     enum pl_key_kind kind;

@@ -33,6 +33,11 @@ static struct pl_shard *visit_shard(struct pl_node *node)
     return visit.shard;
 }
 
+struct pl_shard *pl_node_idle_shard(struct pl_node *node)
+{
+    return visit_shard(node);
+}
+
 const struct pl_call_checker *pl_node_call_checker(struct pl_node *node)
 {
     return pl_script_checker(pl_shard_script(visit_shard(node)));

@@ -14,6 +14,9 @@
 int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done, void *state,
                           bool *has_switched, struct pl_reason *why);
 
+/** For engine/shard/direct_fill.h. The shard has finished what it can. */
+struct pl_shard *pl_node_idle_shard(struct pl_node *node);
+
 /** As pl_attachment_flush(), but with PL_SYNC_ALWAYS the writes are not durable until pl_node_sync(). */
 void pl_node_flush_unsynced(struct pl_attachment *attachment);
 /** PL_EUNSURE: the sync has failed. */

@@ -261,6 +261,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .member_id = member_id,
                                         .joins = facts->joined || member_id != facts->node };
 
+    options.settings.is_held |= node->options.fills_indexes;
     /* An attachment has two readers: for requests, and for the streams that it reads. */
     options.recovery.store.readers_max =
         2 * (node->options.reader_count + 3 * PL_WORKERS_MAX) + PL_SEARCH_THREADS_MAX + SPARE_READERS;
@@ -292,6 +293,7 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
                        .state = host },
         .role = pl_node_role_in(node, host->group),
         .routing = &node->routing,
+        .requested_ns = &node->hot_keys.noted_ns,
         .threads = node->options.threads,
     };
     int rc;
@@ -312,7 +314,7 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
         rc = pl_loader_start(&host->loader, pl_replica_shard(host->replica), why);
     if (rc != 0)
         return rc;
-    if (node->options.no_background_work)
+    if (node->options.no_background_work && !node->options.fills_indexes)
         pl_shard_stop_background_work(pl_replica_shard(host->replica));
     return pl_replica_start(host->replica, why);
 }

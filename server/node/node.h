@@ -71,7 +71,7 @@ struct pl_node_cluster {
     /** A new directory waits for a copy of the cluster's state. At the next start it says so itself. */
     bool joins;
     pl_feature_set features;        /* that a new member's directory begins with */
-    uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB */
+    uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB, but any from an idle source */
 
     struct pl_clock
         clock; /* corrected by the others, see pl_node_trust(); zeroes: that of the node's options */
@@ -104,6 +104,7 @@ struct pl_node_options {
     uint32_t reader_count;   /* routers that will attach, and a few more for backups and checks */
     bool threads;            /* false: everything runs in the caller's thread (embedding) */
     bool no_background_work; /* read only: nothing is filled, swept, trimmed or expired */
+    bool fills_indexes;      /* in spite of that, as a server with --hold does */
     bool keeps_format; /* for commands that only read: an older database does not get the base of features */
     bool read_only;    /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
     struct pl_rescue *rescue; /* with `read_only`: see struct pl_recovery_options */

@@ -18,7 +18,7 @@ static int usage(void)
     fprintf(
         stderr,
         "usage: powerloss --trace FILE --root DIR [--initial DIR] [--image DIR] [--seed N] [--images N]\n"
-        "                 [--failures N] [--only NAME] -- COMMAND...\n"
+        "                 [--at-each-sync on] [--failures N] [--only NAME] -- COMMAND...\n"
         "COMMAND runs for each image with PL_IMAGE (the directory), PL_IMAGE_NAME and PL_NOTES (a file, one\n"
         "note a line); 0 means that the image recovered as it should.\n");
     return 2;
@@ -72,6 +72,8 @@ static bool take_option(struct powerloss_options *options, const char *name, con
         options->seed = strtoull(value, NULL, 0);
     else if (strcmp(name, "--images") == 0)
         options->images = strtoull(value, NULL, 0);
+    else if (strcmp(name, "--at-each-sync") == 0)
+        options->at_each_sync = strcmp(value, "on") == 0;
     else if (strcmp(name, "--failures") == 0)
         options->failures_max = strtoull(value, NULL, 0);
     else

@@ -88,6 +88,9 @@ foreach(name claims_changed_twice claims_of_one_group claims_without_record clai
   pl_must_fail(${name} ${name} --unique 2000 1)
 endforeach()
 
+# A backfill stores an entry that a write has outdated since it was collected.
+pl_mutant_program(sorted_fill_outdated ring_simulator $<TARGET_OBJECTS:planted_sorted_fill_outdated>)
+pl_must_fail(sorted_fill_outdated sorted_fill_outdated --unique 2000 1)
 # Scheduled calls that are lost, run twice or run early.
 pl_test(simulator/ring_schedule ring_simulator --schedule)
 foreach(name schedule_deletes_failed_call schedule_runs_changed_item schedule_runs_early)

@@ -278,6 +278,10 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
     };
     int rc = 0;
 
+    /* A backfill sorts in memory, in runs of a few entries, or in portions of a few entries. */
+    options.sorting =
+        (struct pl_sorter_options){ .memory_bytes = machine->number % 3 == 0 ? 0 : 300,
+                                    .reserve_bytes = machine->number % 3 == 2 ? UINT64_MAX : 1 };
     options.settings.runs = PL_RUNS_ON;
     options.settings.runs_after_bytes = test_runs_after_bytes();
     options.settings.compress = test_compresses();

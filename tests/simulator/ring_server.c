@@ -65,11 +65,9 @@ static struct pl_tables *tables(void *state)
     return pl_tables_ref(replica_of(state)->tables);
 }
 
-static uint64_t filled(void *state, uint32_t id)
+static struct pl_fill_progress filled(void *, uint32_t)
 {
-    (void)state;
-    (void)id;
-    return 0;
+    return (struct pl_fill_progress){};
 }
 
 /* The function has run already, or the shard runs it. Its teller runs it again after a conflict. */

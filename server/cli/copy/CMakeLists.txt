@@ -14,6 +14,7 @@ add_library(pl_cli_copy STATIC
   rejections.c
   report.c
   sample.c
+  scan.c
   schema.c
   workers.c
   write.c)

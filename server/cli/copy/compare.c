@@ -5,6 +5,7 @@
 #include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
+#include "cli/copy/scan.h"
 #include "cli/copy/schema.h"
 #include "cli/copy/write.h"
 #include "cli/format/cancel.h"
@@ -250,11 +251,11 @@ static int report_suspects(struct pl_copy_table *table, struct pl_reason *why)
 int pl_copy_compare_pages(struct pl_copy_table *table, enum pl_copy_side side, bool repairs,
                           struct pl_reason *why)
 {
-    int rc = pl_copy_items_scan(table, side, look_at_scanned, why);
+    int rc = pl_copy_scan_pages(table, side, look_at_scanned, why);
 
     if (rc == 0 && repairs)
         return consume_suspects(table, repair, why);
-    if (rc == 0 && (pl_copy_items_are_scanned(table) || table->suspects.count >= SUSPECTS_MAX))
+    if (rc == 0 && (pl_copy_scan_is_complete(table) || table->suspects.count >= SUSPECTS_MAX))
         return report_suspects(table, why);
     return rc;
 }
@@ -266,9 +267,9 @@ int pl_copy_compare_all(struct pl_copy_table *table, struct pl_reason *why)
 
     for (int side = 0; side < PL_COPY_SIDE_COUNT && rc == 0 && table->different_count == known_count;
          side++) {
-        while (rc == 0 && !pl_copy_items_are_scanned(table))
+        while (rc == 0 && !pl_copy_scan_is_complete(table))
             rc = pl_copy_compare_pages(table, side, false, why);
-        pl_copy_items_rewind(table);
+        pl_copy_scan_rewind(table);
     }
     return rc;
 }

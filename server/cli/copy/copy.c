@@ -12,6 +12,7 @@
 #include "cli/copy/rejections.h"
 #include "cli/copy/report.h"
 #include "cli/copy/sample.h"
+#include "cli/copy/scan.h"
 #include "cli/copy/schema.h"
 #include "cli/copy/write.h"
 #include "cli/format/cancel.h"
@@ -76,7 +77,7 @@ static void enter(struct pl_copy_table *table, enum pl_copy_phase phase)
 {
     table->phase = phase;
     table->copy->has_unsaved_progress = true;
-    pl_copy_items_rewind(table);
+    pl_copy_scan_rewind(table);
 }
 
 static enum pl_copy_phase phase_after_creation(const struct pl_copy_table *table)
@@ -121,6 +122,8 @@ static int prepare(struct pl_copy *copy, struct pl_reason *why)
                                   copy->endpoints);
 
     if (rc == 0)
+        rc = pl_copy_workers_init(&copy->readers, copy->options.segment_count, copy->endpoints);
+    if (rc == 0)
         rc = pl_copy_progress_open(copy, why);
     if (rc == 0)
         rc = for_each_table(copy, describe, why);
@@ -137,11 +140,9 @@ static int prepare(struct pl_copy *copy, struct pl_reason *why)
 
 /* ---- rounds ----------------------------------------------------------------------------------------- */
 
-static int write_scanned(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
-                         struct pl_reason *why)
+static int write_paced(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
+                       struct pl_reason *why)
 {
-    if (table->copy->options.rate == 0)
-        return pl_copy_write(table, rows, count, why);
     return pl_copy_items_slice(table, rows, count, pl_copy_write, why);
 }
 
@@ -152,10 +153,13 @@ static int scan(struct pl_copy_table *table, struct pl_reason *why)
     int rc;
 
     pl_copy_follow_stop_skipping(table);
-    rc = options->compares ? pl_copy_compare_pages(table, side, options->writes, why)
-                           : pl_copy_items_scan(table, side, write_scanned, why);
+    if (options->compares)
+        rc = pl_copy_compare_pages(table, side, options->writes, why);
+    else
+        rc = options->rate != 0 ? pl_copy_scan_pages(table, side, write_paced, why)
+                                : pl_copy_scan_ahead(table, pl_copy_write, why);
     table->copy->has_backlog = table->copy->has_unsaved_progress = true;
-    if (rc == 0 && pl_copy_items_are_scanned(table))
+    if (rc == 0 && pl_copy_scan_is_complete(table))
         enter(table,
               options->compares && side == PL_COPY_SOURCE ? PL_COPY_SCANNING_TARGET : PL_COPY_INDEXING);
     return rc;
@@ -409,5 +413,6 @@ bool pl_copy_run(struct pl_copy *copy)
         deinit_table(&copy->tables[i]);
     pl_copy_progress_close(copy);
     pl_copy_workers_deinit(&copy->workers);
+    pl_copy_workers_deinit(&copy->readers);
     return is_complete;
 }

@@ -14,7 +14,7 @@
  * A stream record only names a key. The item is read again, consistently, and then put or deleted in the target. So the order
  * of shards does not matter, a repetition is harmless, and every view type works. Work goes in rounds:
  *
- *     read each shard, and refresh its keys ─▸ read and write a page of each scan segment ─▸ save the positions
+ *     read each shard, and refresh its keys ─▸ read and write some pages of the scan ─▸ save the positions
  *
  * Each step is complete before the next begins. Otherwise an item that a scan has read could overwrite a newer version whose
  * record is already consumed.
@@ -171,6 +171,8 @@ struct pl_copy_table {
     uint64_t remaining_count; /* items that the last comparison has not found equal */
     uint64_t warnings_hash;   /* of the differences between the definitions that were last printed */
 
+    uint64_t scanned_bytes;                     /* of the source's items, in this run */
+    uint64_t held_count;                        /* items that are read, and wait in a sorter */
     uint64_t doubted_ms;                        /* monotonic: when `in_doubt` last grew */
     uint64_t announced_doubt_ms;                /* `doubted_ms`, when the wait for it was last printed */
     uint64_t next_listing_ms, next_indexing_ms; /* monotonic */
@@ -195,6 +197,7 @@ struct pl_copy {
     pthread_mutex_t lock;        /* among workers, for each table's rejected rows and keys in doubt */
 
     struct pl_copy_workers workers;
+    struct pl_copy_workers readers; /* scan the source while the others write */
     cJSON *progress;
     FILE *progress_lock;
     bool has_unsaved_progress;

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { GETS_MAX = 100, WRITES_MAX = 25, PAGE_ITEMS_MAX = 5000, WRITE_BYTES_MAX = 1 << 20 };
+enum { GETS_MAX = 100, WRITES_MAX = 25, WRITE_BYTES_MAX = 1 << 20 };
 
 /* What the jobs of one step share. */
 struct batches {
@@ -45,10 +45,14 @@ void pl_copy_rows_deinit(struct pl_copy_rows *rows)
     *rows = (struct pl_copy_rows){ 0 };
 }
 
-static void write_key(struct pl_buf *out, const struct pl_copy_table *table, struct pl_bytes item,
-                      struct pl_arena *scratch)
+const cJSON *pl_copy_key_schema(const struct pl_copy_table *table)
 {
-    const cJSON *schema = pl_json_get(table->sides[PL_COPY_SOURCE].description, "KeySchema"), *element;
+    return pl_json_get(table->sides[PL_COPY_SOURCE].description, "KeySchema");
+}
+
+static void write_key(struct pl_buf *out, const cJSON *schema, struct pl_bytes item, struct pl_arena *scratch)
+{
+    const cJSON *element;
     struct pl_json_writer w = { .out = out };
 
     pl_json_begin_object(&w, NULL);
@@ -64,12 +68,18 @@ static void write_key(struct pl_buf *out, const struct pl_copy_table *table, str
 int pl_copy_row_set_key(struct pl_copy_row *row, const struct pl_copy_table *table, struct pl_bytes item,
                         struct pl_arena *arena, struct pl_reason *why)
 {
+    return pl_copy_row_set_key_by(row, pl_copy_key_schema(table), item, arena, why);
+}
+
+int pl_copy_row_set_key_by(struct pl_copy_row *row, const cJSON *schema, struct pl_bytes item,
+                           struct pl_arena *arena, struct pl_reason *why)
+{
     struct pl_buf json = { 0 }, encoded = { 0 };
     struct pl_arena scratch = { 0 };
     struct pl_item key;
     int rc;
 
-    write_key(&json, table, item, &scratch);
+    write_key(&json, schema, item, &scratch);
     rc = json.failed ? PL_ENOMEM
                      : pl_json_read_item(pl_buf_view(&json), PL_JSON_TYPED, &scratch, &encoded, &key, NULL);
     if (rc == 0) {
@@ -119,110 +129,6 @@ int pl_copy_items_slice(struct pl_copy_table *table, struct pl_copy_row *rows, s
         pl_copy_report_progress(table->copy);
     }
     return rc;
-}
-
-/* ---- Scan ------------------------------------------------------------------------------------------- */
-
-struct scan {
-    struct pl_copy_table *table;
-    enum pl_copy_side side;
-    struct pl_copy_rows pages[PL_COPY_SEGMENTS_MAX];
-};
-
-static int read_page(const struct scan *scan, const struct pl_copy_client *client, struct pl_copy_rows *page,
-                     struct pl_reason *why)
-{
-    struct pl_bytes items = pl_copy_client_member(client, "Items");
-    struct pl_copy_row row = { 0 };
-    int rc = 0;
-
-    if (!pl_bytes_has_prefix(items, pl_str("[")))
-        return pl_copy_client_malformed(client, "Items", why);
-    items = pl_arena_copy(&page->arena, items);
-    if (items.data == NULL)
-        return PL_ENOMEM;
-    while (rc == 0 && pl_json_element_take(&items, &row.items[scan->side])) {
-        rc = pl_copy_row_set_key(&row, scan->table, row.items[scan->side], &page->arena, why);
-        if (rc == 0)
-            rc = pl_copy_rows_add(page, &row);
-    }
-    return rc;
-}
-
-static int request_page(const struct scan *scan, size_t index, size_t limit, struct pl_copy_client *client,
-                        struct pl_reason *why)
-{
-    const struct pl_copy_table *table = scan->table;
-    const struct pl_copy_segment *segment = &table->segments[index];
-    int rc;
-
-    pl_buf_append_format(
-        &client->request,
-        "{\"TableName\":\"%s\",\"ConsistentRead\":true,\"Segment\":%zu,\"TotalSegments\":%zu,\"Limit\":%zu%s",
-        table->sides[scan->side].name, index, table->segment_count, limit,
-        segment->last_key.len > 0 ? ",\"ExclusiveStartKey\":" : "");
-    pl_buf_append_bytes(&client->request, pl_buf_view(&segment->last_key));
-    pl_buf_append_byte(&client->request, '}');
-    client->can_ask_for_less = limit > 1;
-    rc = pl_copy_client_call(client, "Scan", why);
-    return rc == PL_EOVERLOAD ? request_page(scan, index, limit / 2, client, why) : rc;
-}
-
-static int scan_segment(void *state, size_t index, struct pl_copy_worker *worker, struct pl_reason *why)
-{
-    struct scan *scan = state;
-    struct pl_copy_table *table = scan->table;
-    struct pl_copy_segment *segment = &table->segments[index];
-    struct pl_copy_client *client = &worker->clients[scan->side];
-    size_t rate = table->copy->options.rate;
-    size_t limit = rate == 0 ? PAGE_ITEMS_MAX : MIN(howmany(rate, table->segment_count), PAGE_ITEMS_MAX);
-    int rc;
-
-    if (segment->is_finished)
-        return 0;
-    rc = request_page(scan, index, limit, client, why);
-    if (rc != 0)
-        return rc;
-    pl_buf_clear(&segment->last_key);
-    pl_buf_append_bytes(&segment->last_key, pl_copy_client_member(client, "LastEvaluatedKey"));
-    segment->is_finished = segment->last_key.len <= strlen("{}");
-    return segment->last_key.failed ? PL_ENOMEM : read_page(scan, client, &scan->pages[index], why);
-}
-
-int pl_copy_items_scan(struct pl_copy_table *table, enum pl_copy_side side, pl_copy_rows_fn consume,
-                       struct pl_reason *why)
-{
-    struct scan scan = { .table = table, .side = side };
-    struct pl_copy_rows *rows = &scan.pages[0];
-    int rc = pl_copy_workers_run(&table->copy->workers, table->copy->options.segment_count,
-                                 table->segment_count, scan_segment, &scan, why);
-
-    for (size_t i = 1; i < table->segment_count; i++)
-        for (size_t at = 0; at < scan.pages[i].count && rc == 0; at++)
-            rc = pl_copy_rows_add(rows, &scan.pages[i].all[at]);
-    if (rc == 0)
-        rc = consume(table, rows->all, rows->count, why);
-    if (rc == 0 && side == PL_COPY_SOURCE)
-        table->scanned_count += rows->count;
-    for (size_t i = 0; i < table->segment_count; i++)
-        pl_copy_rows_deinit(&scan.pages[i]);
-    return rc;
-}
-
-void pl_copy_items_rewind(struct pl_copy_table *table)
-{
-    for (size_t i = 0; i < table->segment_count; i++) {
-        pl_buf_clear(&table->segments[i].last_key);
-        table->segments[i].is_finished = false;
-    }
-}
-
-bool pl_copy_items_are_scanned(const struct pl_copy_table *table)
-{
-    for (size_t i = 0; i < table->segment_count; i++)
-        if (!table->segments[i].is_finished)
-            return false;
-    return true;
 }
 
 /* ---- BatchGetItem and TransactGetItems -------------------------------------------------------------- */

@@ -15,20 +15,17 @@ void pl_copy_rows_deinit(struct pl_copy_rows *rows);
 int pl_copy_row_set_key(struct pl_copy_row *row, const struct pl_copy_table *table, struct pl_bytes item,
                         struct pl_arena *arena, struct pl_reason *why);
 
+/** The same with a copy of pl_copy_key_schema(), for a thread that runs while the table may be described again. */
+int pl_copy_row_set_key_by(struct pl_copy_row *row, const cJSON *schema, struct pl_bytes item,
+                           struct pl_arena *arena, struct pl_reason *why);
+const cJSON *pl_copy_key_schema(const struct pl_copy_table *table);
+
 /** Add the key of `item`, the JSON of an item or a key, to the table's keys in doubt. */
 int pl_copy_items_doubt(struct pl_copy_table *table, struct pl_bytes item, struct pl_reason *why);
 
 /** The rest is for the main thread. */
 typedef int (*pl_copy_rows_fn)(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,
                                struct pl_reason *why);
-
-/** Read the next page of each unfinished segment, advance the segments, and pass all rows to `consume`. */
-int pl_copy_items_scan(struct pl_copy_table *table, enum pl_copy_side side, pl_copy_rows_fn consume,
-                       struct pl_reason *why);
-
-/** Put all segments back to their beginning. */
-void pl_copy_items_rewind(struct pl_copy_table *table);
-bool pl_copy_items_are_scanned(const struct pl_copy_table *table);
 
 /** Pass the rows to `consume` in slices whose items fit into memory, no faster than --rate. */
 int pl_copy_items_slice(struct pl_copy_table *table, struct pl_copy_row *rows, size_t count,

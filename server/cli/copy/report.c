@@ -159,7 +159,7 @@ static void print_bar(const struct pl_copy *copy)
 
 void pl_copy_report_progress(struct pl_copy *copy)
 {
-    uint64_t scanned = 0, changed = 0, rejected = 0;
+    uint64_t scanned = 0, changed = 0, rejected = 0, held = 0;
     bool is_terminal = isatty(STDERR_FILENO);
     int64_t lag_ms = 0;
 
@@ -169,6 +169,7 @@ void pl_copy_report_progress(struct pl_copy *copy)
     for (const struct pl_copy_table *table = copy->tables; table < copy->tables + copy->table_count;
          table++) {
         scanned += table->scanned_count;
+        held += table->held_count;
         changed += table->changed_count;
         rejected += table->rejected_count;
         lag_ms = MAX(lag_ms, table->lag_ms);
@@ -177,8 +178,10 @@ void pl_copy_report_progress(struct pl_copy *copy)
     }
     if (is_terminal)
         print_bar(copy);
-    fprintf(stderr, COUNTS " lag_s=%" PRId64 "%s", scanned, changed, rejected, lag_ms / 1000,
-            is_terminal ? "\033[K\r" : "\n");
+    fprintf(stderr, COUNTS " lag_s=%" PRId64, scanned, changed, rejected, lag_ms / 1000);
+    if (held > 0)
+        fprintf(stderr, " sorting=%" PRIu64, held);
+    fputs(is_terminal ? "\033[K\r" : "\n", stderr);
 }
 
 static bool report_comparison(const struct pl_copy_table *table)

@@ -93,7 +93,16 @@ int pl_file_read(const char *path, size_t bytes_max, struct pl_buf *out, struct 
     return rc;
 }
 
-static const char *temporary_folder(void)
+bool pl_path_can_be_read_again(const char *path)
+{
+    char resolved[PATH_MAX];
+    struct stat file;
+
+    return path != NULL && stat(path, &file) == 0 &&
+           (S_ISDIR(file.st_mode) || (S_ISREG(file.st_mode) && pl_file_resolve(path, resolved)));
+}
+
+const char *pl_temporary_folder(void)
 {
     const char *folder = getenv("TMPDIR");
 
@@ -103,13 +112,13 @@ static const char *temporary_folder(void)
 int pl_file_temporary_failed(struct pl_reason *why)
 {
     return pl_reason_set(why, PL_EIO, "cannot keep a temporary file in %s: %s. TMPDIR names another folder",
-                         temporary_folder(), strerror(errno));
+                         pl_temporary_folder(), strerror(errno));
 }
 
 int pl_file_open_temporary(FILE **out, struct pl_reason *why)
 {
     char path[PATH_MAX];
-    int fd, rc = pl_path_format(path, why, "%s/perilune-XXXXXX", temporary_folder());
+    int fd, rc = pl_path_format(path, why, "%s/perilune-XXXXXX", pl_temporary_folder());
 
     if (rc != 0)
         return rc;
@@ -126,7 +135,7 @@ int pl_file_open_temporary(FILE **out, struct pl_reason *why)
 
 int pl_folder_make_temporary(char out[PATH_MAX], struct pl_reason *why)
 {
-    int rc = pl_path_format(out, why, "%s/perilune-XXXXXX", temporary_folder());
+    int rc = pl_path_format(out, why, "%s/perilune-XXXXXX", pl_temporary_folder());
 
     return rc != 0 || mkdtemp(out) != NULL ? rc : pl_file_temporary_failed(why);
 }

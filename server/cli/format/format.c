@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/format/formats.h"
+#include "cli/format/gunzip.h"
 #include "cli/format/json_lines.h"
 #include "cli/format/json_scan.h"
 #include "cli/format/s3_manifest.h"
@@ -68,6 +69,8 @@ static int read_file(const struct pl_read_job *job, struct pl_reason *why)
     struct pl_input input;
     int rc = pl_input_open(&input, job->path, job->options.encoding, why);
 
+    if (rc == 0 && input.is_pipe)
+        pl_gunzip_report_pauses(input.file, job->pause, job->state);
     if (rc == 0 && job->format == PL_FORMAT_DETECT)
         rc = check_content(job, &input, why);
     if (rc == 0)

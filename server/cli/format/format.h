@@ -18,10 +18,13 @@ struct pl_row {
     const char *reason;  /* REJECTED */
     const char *file;
     uint64_t line;        /* where it begins, from 1 */
+    uint64_t number;      /* set by an import: how many rows come before it */
     struct pl_bytes text; /* as the file has it */
-    bool has_replaced;    /* set once the row is written: an item with its key was there */
-    bool is_truncated;    /* the row is too long, and `text` is only its beginning */
-    bool is_plain_json;   /* and not CSV, or DynamoDB's typed JSON */
+    bool
+        is_verbatim; /* `text` is the item as one short line of plain JSON, so a request can take it as it is */
+    bool has_replaced;  /* set once the row is written: an item with its key was there */
+    bool is_truncated;  /* the row is too long, and `text` is only its beginning */
+    bool is_plain_json; /* and not CSV, or DynamoDB's typed JSON */
     bool
         keeps_any_ttl; /* set by an import: it comes from DynamoDB, and has a time to live that only DynamoDB takes */
     bool is_change;         /* of an incremental export, where a key may come again */
@@ -77,6 +80,8 @@ struct pl_read_job {
     void (*note)(const char *format, ...) __attribute__((format(printf, 1, 2)));
     /** Called for the rows of `source` that are not read, or with an empty one if a later page is missing. May be NULL. */
     void (*left_out)(void *state, const char *file, struct pl_bytes source);
+    /** Called when a pipe has sent nothing for a second. A failure ends the reading. May be NULL. */
+    int (*pause)(void *state, struct pl_reason *why);
     void *state;
 };
 

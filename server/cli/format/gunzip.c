@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
-enum { MAGIC_BYTES = 2, BUFFER_BYTES = 64 << 10, GZIP_WINDOW_BITS = 16 + MAX_WBITS };
+enum { MAGIC_BYTES = 2, BUFFER_BYTES = 64 << 10, GZIP_WINDOW_BITS = 16 + MAX_WBITS, PAUSE_MS = 1000 };
 
 struct pl_gunzip {
     const char *name;
@@ -16,6 +16,8 @@ struct pl_gunzip {
     bool ended;
     off_t start;
     enum { UNREAD, PLAIN, IN_MEMBER, AFTER_MEMBER } state;
+    int (*pause)(void *state, struct pl_reason *why); /* may be NULL */
+    void *pause_state;
     z_stream stream;
     uint8_t buffer[BUFFER_BYTES];
 };
@@ -52,12 +54,29 @@ int pl_gunzip_rewind(struct pl_gunzip *gunzip, struct pl_reason *why)
     return lseek(gunzip->fd, gunzip->start, SEEK_SET) >= 0 ? 0 : pl_file_failed("read", gunzip->name, why);
 }
 
+void pl_gunzip_report_pauses(struct pl_gunzip *gunzip, int (*pause)(void *state, struct pl_reason *why),
+                             void *state)
+{
+    gunzip->pause = pause;
+    gunzip->pause_state = state;
+}
+
+static int await_bytes(struct pl_gunzip *gunzip, struct pl_reason *why)
+{
+    int rc = 0;
+
+    if (gunzip->pause != NULL &&
+        poll(&(struct pollfd){ .fd = gunzip->fd, .events = POLLIN }, 1, PAUSE_MS) == 0)
+        rc = gunzip->pause(gunzip->pause_state, why);
+    return rc != 0 ? rc : pl_cancel_wait(gunzip->fd, POLLIN, why);
+}
+
 static int fill(struct pl_gunzip *gunzip, struct pl_reason *why)
 {
     size_t len = 0;
 
     while (len < MAGIC_BYTES && !gunzip->ended) {
-        int rc = pl_cancel_wait(gunzip->fd, POLLIN, why);
+        int rc = await_bytes(gunzip, why);
         ssize_t got;
 
         if (rc != 0)

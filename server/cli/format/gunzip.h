@@ -14,6 +14,10 @@ struct pl_gunzip;
 struct pl_gunzip *pl_gunzip_open(int fd, const char *name);
 void pl_gunzip_close(struct pl_gunzip *gunzip);
 
+/** From now on call `pause` whenever the file has had nothing to read for a second. Its failure is that of the read. */
+void pl_gunzip_report_pauses(struct pl_gunzip *gunzip, int (*pause)(void *state, struct pl_reason *why),
+                             void *state);
+
 /** Append `len` bytes, or fewer at the end of the file. PL_ECORRUPT: damaged gzip. */
 int pl_gunzip_read(struct pl_gunzip *gunzip, unsigned len, struct pl_buf *out, struct pl_reason *why);
 

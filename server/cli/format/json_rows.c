@@ -7,7 +7,7 @@
 #include "model/json/json.h"
 
 enum form { PLAIN, TYPED, WRAPPED, FORM_COUNT };
-enum { OVERLONG_KEPT_BYTES = 1024 };
+enum { OVERLONG_KEPT_BYTES = 1024, VERBATIM_BYTES_MAX = 16 << 10 };
 
 /* Read the member `wanted` of the object in `text` as a typed item. PL_ENOTFOUND: there is none. */
 static int read_member(struct pl_json_rows *rows, struct pl_bytes text, const char *wanted,
@@ -52,6 +52,7 @@ static int read_as(struct pl_json_rows *rows, enum form form, struct pl_bytes te
         return read_member(rows, text, "Item", out);
     rc = pl_json_read_item(text, form == PLAIN ? PL_JSON_PLAIN : PL_JSON_TYPED, &rows->arena, &rows->item,
                            out, &rows->reason);
+    rows->is_plain = rc == 0 && form == PLAIN;
     if (rc != 0 && form == TYPED && rows->is_model &&
         pl_json_begins_with(pl_json_scan_find(text, key_name(rows)), '{'))
         return pl_json_mixed_read_item(text, &rows->arena, &rows->item, out, &rows->reason);
@@ -143,6 +144,13 @@ static int check_spelling(struct pl_item item, struct pl_bytes key, struct pl_re
     return 0;
 }
 
+/* A longer text may be mostly spaces or escapes, and exceed the server's limit for a line although its item does not. */
+static bool is_short_line(struct pl_bytes text)
+{
+    return text.len <= VERBATIM_BYTES_MAX && memchr(text.data, '\n', text.len) == NULL &&
+           memchr(text.data, '\r', text.len) == NULL;
+}
+
 static int parse(struct pl_json_rows *rows, struct pl_row *row)
 {
     struct pl_bytes text = unwrap_request(row);
@@ -151,6 +159,8 @@ static int parse(struct pl_json_rows *rows, struct pl_row *row)
     if (read_in_any_form(rows, text, &row->item) &&
         (format == PL_FORMAT_DETECT || (format == PL_FORMAT_JSON) == (rows->form == PLAIN))) {
         row->is_plain_json = rows->form == PLAIN;
+        row->is_verbatim =
+            row->is_plain_json && rows->is_plain && text.len == row->text.len && is_short_line(text);
         return 0;
     }
     if (format != PL_FORMAT_JSON && is_change(rows, row->text))

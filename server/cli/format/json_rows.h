@@ -27,6 +27,7 @@ struct pl_json_rows {
 
     uint64_t count; /* of rows so far, including rejected ones */
     unsigned form;  /* of the last valid row; it is tried first */
+    bool is_plain;  /* the last text that was read needed no extended JSON */
     struct pl_arena arena;
     struct pl_buf item;
     struct pl_reason reason;

@@ -2,6 +2,7 @@
 #include "cli/transfer/commands.h"
 
 #include "cli/format/cancel.h"
+#include "cli/format/file.h"
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
 
@@ -250,10 +251,14 @@ static void assign_flags(struct arguments *a)
 {
     struct pl_transfer *transfer = &a->transfer;
 
-    transfer->database.directory =
-        (struct pl_directory_options){ .path = a->values[DATA],
-                                       .scripts = a->command->bit == IMPORT ? a->values[SCRIPTS] : NULL,
-                                       .writes = a->command->bit & (IMPORT | RESTORE) };
+    transfer->database.directory = (struct pl_directory_options){
+        .path = a->values[DATA],
+        .scripts = a->command->bit == IMPORT ? a->values[SCRIPTS] : NULL,
+        .writes = a->command->bit & (IMPORT | RESTORE),
+        .fills_indexes = a->command->bit == RESTORE,
+        .filled_table =
+            a->command->bit == IMPORT && pl_path_can_be_read_again(transfer->path) ? transfer->table : NULL
+    };
     if (a->command->bit == BACKUP && a->directory_count > 1) {
         transfer->database.directory.companions = a->directories;
         transfer->database.directory.companion_count = a->directory_count - 1; /* the last one is `path` */

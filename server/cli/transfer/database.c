@@ -29,6 +29,7 @@ int pl_database_open(struct pl_database *db, const struct pl_database_options *o
 void pl_database_close(struct pl_database *db)
 {
     pl_shell_client_close(&db->client);
+    pl_directory_fill_free(db->fill);
     pl_directory_close(db->directory);
     pl_connector_deinit(&db->connector);
 }
@@ -86,6 +87,22 @@ int pl_database_receive(struct pl_database *db, struct pl_reply_line *out, struc
         return read_error(out, why);
     db->failing_since_ms = 0;
     return 0;
+}
+
+/* ---- a direct fill ---------------------------------------------------------------------------------- */
+
+int pl_database_begin_fill(struct pl_database *db, const char *table, struct pl_reason *why)
+{
+    pl_shell_client_close(&db->client);
+    return pl_directory_fill_begin(pl_directory_stop_serving(db->directory), table, &db->fill, why);
+}
+
+int pl_database_fill(struct pl_database *db, struct pl_bytes request, struct pl_reply_line *out,
+                     struct pl_reason *why)
+{
+    int rc = pl_directory_fill_answer(db->fill, request, out, why);
+
+    return rc == 0 && out->kind == PL_REPLY_ERR ? read_error(out, why) : rc;
 }
 
 /* ---- asking again ----------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 
 #include "cli/client/connector.h"
 #include "cli/transfer/directory.h"
+#include "cli/transfer/directory_fill.h"
 
 struct pl_database_options {
     struct pl_directory_options directory; /* without a path: a server */
@@ -16,7 +17,8 @@ struct pl_database {
     struct pl_shell_client client;
     struct pl_connector connector;
     struct pl_directory *directory;
-    uint64_t failing_since_ms; /* 0: the last request was done */
+    struct pl_directory_fill *fill; /* not NULL: it has no connection any more */
+    uint64_t failing_since_ms;      /* 0: the last request was done */
 };
 
 /** `options` are kept. Close it after a failure too. */
@@ -37,5 +39,12 @@ int pl_database_recover(struct pl_database *db, int rc, struct pl_reason *why);
 /** Send a request until it is answered, and receive the first line. */
 int pl_database_ask(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why,
                     const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/** If pl_directory_can_fill(): end the connection, and set `fill`. */
+int pl_database_begin_fill(struct pl_database *db, const char *table, struct pl_reason *why);
+
+/** Then have a PUT or DEL of that table answered, as by pl_database_receive(). */
+int pl_database_fill(struct pl_database *db, struct pl_bytes request, struct pl_reply_line *out,
+                     struct pl_reason *why);
 
 #endif

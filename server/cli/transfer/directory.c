@@ -5,20 +5,16 @@
 #include "cli/transfer/progress.h"
 #include "daemon/io_thread.h"
 #include "daemon/line/connection.h"
+#include "engine/shard/direct_fill.h"
 #include "model/json/tree.h"
 #include "node/backup/offline_backup.h"
+#include "node/embedded.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Without threads a checkpoint holds up the writes, so these bound the memory of an import. */
-enum {
-    CHECKPOINT_BYTES = 32 << 20,
-    TRANSACTION_BYTES = 4 << 20,
-    IN_FLIGHT_MAX = 1024,
-    LINE_BYTES_MAX = 64 << 20
-};
+enum { IN_FLIGHT_MAX = 4096, LINE_BYTES_MAX = 64 << 20, READER_COUNT = 4 };
 
 struct pl_directory {
     struct pl_disk system, disk;
@@ -28,7 +24,8 @@ struct pl_directory {
     struct pl_directory *companions; /* without loops */
     struct pl_node **companion_nodes;
     uint32_t companion_count; /* that are open */
-    bool may_lack_writes;
+    bool may_lack_writes, can_fill, has_threads;
+    bool has_warned; /* of its modules */
 };
 
 /* A directory is made only where modules define the tables to import into. */
@@ -54,8 +51,9 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
 {
     static const struct pl_node_cluster without_links;
     struct pl_node_options options = { .settings = { .path = given->path, .scripts = given->scripts },
-                                       .checkpoint_journal_bytes = CHECKPOINT_BYTES,
-                                       .transaction_bytes_max = TRANSACTION_BYTES,
+                                       .threads = directory->has_threads,
+                                       .reader_count = READER_COUNT,
+                                       .fills_indexes = given->fills_indexes,
                                        .no_background_work = true,
                                        .keeps_format = !given->writes,
                                        .logger = &directory->logger,
@@ -78,14 +76,42 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
     options.settings.compress = given->writes && (facts.features & PL_FEATURE_COMPRESSION) != 0;
     /* Loading modules changes the tables as a reload does, so its warnings are shown. Later failures come as replies. */
     directory->logger =
-        (struct pl_logger){ .out = given->scripts != NULL ? stderr : NULL, .least = PL_LOG_WARN };
+        (struct pl_logger){ .out = given->scripts != NULL && !directory->has_warned ? stderr : NULL,
+                            .least = PL_LOG_WARN };
     if (rc == 0)
         rc = pl_node_open(&options, &directory->node, why);
     directory->logger.out = NULL;
+    directory->has_warned = true;
     if (rc == PL_ELOCKED)
         return pl_reason_set(why, rc, "another process has %s open: if it is a server, %s", given->path,
                              given->rescue != NULL ? "stop it first" : "use --connect");
     return rc;
+}
+
+static bool can_fill(struct pl_node *node, const char *table)
+{
+    struct pl_tables *tables = pl_node_tables(node);
+    bool suits = pl_direct_fill_suits(pl_node_idle_shard(node), pl_tables_find(tables, pl_str(table)));
+
+    pl_tables_unref(tables);
+    return suits;
+}
+
+/* A direct fill needs a node without threads, and only an open node can tell whether the table suits one. */
+static int open_for_command(struct pl_directory *directory, const struct pl_directory_options *options,
+                            struct pl_reason *why)
+{
+    if (options->filled_table != NULL) {
+        int rc = open_node(directory, options, why);
+
+        directory->can_fill = rc == 0 && can_fill(directory->node, options->filled_table);
+        if (rc != 0 || directory->can_fill)
+            return rc;
+        pl_node_close(directory->node);
+        directory->node = NULL;
+    }
+    directory->has_threads = options->writes;
+    return open_node(directory, options, why);
 }
 
 static int open_companions(struct pl_directory *directory, const struct pl_directory_options *options,
@@ -182,7 +208,7 @@ int pl_directory_open(const struct pl_directory_options *options, struct pl_dire
     int rc = directory == NULL ? PL_ENOMEM : open_companions(directory, options, why);
 
     if (rc == 0)
-        rc = open_node(directory, options, why);
+        rc = open_for_command(directory, options, why);
     if (rc == 0)
         rc = compare_clusters(directory, options, why);
     if (rc == 0 && pl_node_facts(directory->node)->node != 0)
@@ -204,20 +230,46 @@ bool pl_directory_may_lack_writes(const struct pl_directory *directory)
     return directory != NULL && directory->may_lack_writes;
 }
 
+bool pl_directory_can_fill(const struct pl_directory *directory)
+{
+    return directory != NULL && directory->can_fill;
+}
+
+static void stop_loop(struct pl_directory *directory)
+{
+    if (directory->loop == NULL)
+        return;
+    pl_loop_stop(directory->loop);
+    pl_loop_join(directory->loop);
+    directory->loop = NULL;
+}
+
+struct pl_shard *pl_directory_stop_serving(struct pl_directory *directory)
+{
+    stop_loop(directory);
+    return pl_node_idle_shard(directory->node);
+}
+
 void pl_directory_close(struct pl_directory *directory)
 {
     if (directory == NULL)
         return;
-    if (directory->loop != NULL) {
-        pl_loop_stop(directory->loop);
-        pl_loop_join(directory->loop);
-    }
+    stop_loop(directory);
     pl_node_close(directory->node);
     for (uint32_t i = 0; i < directory->companion_count; i++)
         pl_node_close(directory->companion_nodes[i]);
     free(directory->companions);
     free(directory->companion_nodes);
     free(directory);
+}
+
+int pl_directory_try(const char *path, struct pl_reason *why)
+{
+    struct pl_directory directory = { 0 };
+    int rc = open_node(&directory, &(struct pl_directory_options){ .path = path }, why);
+
+    pl_node_close(directory.node);
+    return rc;
 }
 
 struct check {

@@ -2,7 +2,7 @@
 #include "cli/format/s3_manifest.h"
 #include "cli/transfer/backup_reader.h"
 #include "cli/transfer/export_order.h"
-#include "cli/transfer/import_state.h"
+#include "cli/transfer/import_sort.h"
 #include "cli/transfer/import_swaps.h"
 #include "cli/transfer/loader.h"
 #include "cli/transfer/preview.h"
@@ -10,16 +10,24 @@
 #include "cli/transfer/seen_keys.h"
 #include "engine/execute/expiry.h"
 #include "model/json/tree.h"
+#include "model/table_properties.h"
 
 #include <inttypes.h>
 
-/*     file ─▸ format ─▸ row_read ─▸ loader ┄▸ row_done ─▸ state     or, in a dry run:     row_read ─▸ preview */
+/* So much of a file's text is written in the file's order, so that a small import begins at once, and needs no temporary file. */
+constexpr uint64_t UNSORTED_BYTES = 64 << 20;
+
+/*
+ *     file ─▸ format ─▸ row_read ─┬───────────┬─▸ send_row ─▸ loader ┄▸ row_done ─▸ state
+ *                                 ╰─▸ sort ───╯      ╰─▸ preview, in a dry run
+ */
 struct importer {
     const struct pl_transfer *transfer;
     struct pl_table *table;
     struct pl_export_period period; /* of an S3 export */
     bool was_empty;                 /* the table, when the import began */
     bool is_resumed;
+    bool has_failed;  /* to sort or write rows, and not to read them */
     bool lacks_pages; /* the file is only the beginning of a Scan or Query */
     struct pl_seen_keys seen;
     struct pl_reason refusal; /* of the last row that was rejected for its spelling */
@@ -27,7 +35,10 @@ struct importer {
     struct pl_reason blank;   /* about the first of them */
     struct pl_buf item;       /* the last such row, without those attributes */
     struct pl_preview preview;
-    uint64_t skip_count; /* rows that an earlier attempt has done */
+    bool needs_file_order;           /* the result could depend on it */
+    uint64_t read_count, read_bytes; /* of rows and their texts */
+    uint64_t skip_count;             /* rows that an earlier attempt has done */
+    struct pl_import_sort sort;
     struct pl_loader loader;
     struct pl_import_swaps swaps;
     struct pl_import_state state;
@@ -46,6 +57,16 @@ static void warn_of_migration(const cJSON *description)
                          pl_json_get_text(last, "name", ""));
 }
 
+/* Functions may read other items, a unique value goes to the first row that has it, and calls that are due run as they arrive. */
+static bool needs_file_order(const struct importer *importer, const cJSON *description)
+{
+    bool runs_lua =
+        pl_json_get(description, "before_write") != NULL || pl_json_get(description, "triggers") != NULL;
+
+    return (runs_lua && !importer->transfer->is_raw) || pl_json_get(description, "schedule") != NULL ||
+           pl_table_has_unique_index(importer->table) || pl_table_has_claims(importer->table);
+}
+
 /* Of all that DESCRIBE says, formats need the key attributes, the ttl and the declared types. */
 static int read_description(struct importer *importer, struct pl_bytes text, struct pl_reason *why)
 {
@@ -61,6 +82,7 @@ static int read_description(struct importer *importer, struct pl_bytes text, str
         rc = pl_table_from_json(definition, true, &importer->table, why);
     if (rc == 0 && pl_manifest_count(description, "created_ms", &created_ms))
         importer->table->created_ms = (int64_t)created_ms;
+    importer->needs_file_order = rc != 0 || needs_file_order(importer, description);
     warn_of_migration(description);
     importer->was_empty = pl_manifest_count(description, "items", &item_count) && item_count == 0;
     cJSON_Delete(definition);
@@ -83,9 +105,9 @@ static int find_table(struct importer *importer, struct pl_database *db, struct 
 static uint64_t put_count(const struct importer *importer)
 {
     const struct pl_import_state *state = &importer->state;
-    uint64_t skipped_count = importer->transfer->keeps_existing ? state->replaced_count : 0;
+    uint64_t skipped_count = importer->transfer->keeps_existing ? state->counts.replaced : 0;
 
-    return state->row_count - state->rejected_count - state->deleted_count - state->deferred_count -
+    return state->counts.rows - state->counts.rejected - state->counts.deleted - state->deferred_count -
            skipped_count;
 }
 
@@ -130,10 +152,9 @@ static void check_ttl(struct importer *importer, struct pl_row *row)
         reject(row, importer->refusal.text);
 }
 
-static int check_key(struct importer *importer, struct pl_row *row)
+static int check_key(struct importer *importer, struct pl_row *row, struct pl_seen_key key)
 {
-    int rc = (row->kind == PL_ROW_PUT ? pl_seen_keys_put : pl_seen_keys_delete)(
-        &importer->seen, &importer->table->keys, row->item);
+    int rc = pl_seen_keys_add(&importer->seen, key);
 
     if (rc != PL_EEXISTS)
         return rc;
@@ -177,12 +198,13 @@ static int omit_blank_index_keys(struct importer *importer, struct pl_row *row)
     if (uncopied == row->item.bytes.data)
         return 0;
     importer->blank_count++;
+    row->is_verbatim = false;
     pl_buf_append(&importer->item, uncopied, (size_t)(rest.data - uncopied));
     return importer->item.failed ? PL_ENOMEM : pl_item_check(pl_buf_view(&importer->item), &row->item);
 }
 
-/* A resumed import checks the rows that it skips too, because their keys may come again. */
-static int check_row(struct importer *importer, struct pl_row *row)
+/* `key` is set if the row must be compared with earlier ones. */
+static int check_row(struct importer *importer, struct pl_row *row, struct pl_seen_key *key)
 {
     const struct pl_transfer *transfer = importer->transfer;
     int rc = 0;
@@ -197,25 +219,21 @@ static int check_row(struct importer *importer, struct pl_row *row)
         rc = omit_blank_index_keys(importer, row);
     if (rc != 0 || row->kind == PL_ROW_REJECTED || row->is_change || transfer->keeps_last_duplicate)
         return rc;
-    return check_key(importer, row);
+    return pl_seen_keys_hash(&importer->seen, &importer->table->keys, row->item, row->kind == PL_ROW_DELETE,
+                             key);
 }
 
-static int row_read(void *state, const struct pl_row *read, struct pl_reason *why)
+/* A resumed import checks the rows that it skips too, because their keys may come again. */
+static int send_row(void *state, struct pl_row *row, struct pl_seen_key key, bool is_done,
+                    struct pl_reason *why)
 {
     struct importer *importer = state;
-    struct pl_row copy = *read, *row = &copy;
-    int rc = check_row(importer, row);
+    int rc = check_key(importer, row, key);
 
-    if (rc != 0)
+    if (rc != 0 || is_done)
         return rc;
     if (importer->transfer->is_dry_run)
         return pl_preview_add(&importer->preview, row, why);
-    if (importer->skip_count > 0) {
-        importer->skip_count--;
-        return 0;
-    }
-    if (importer->state.header.len == 0)
-        pl_buf_append_bytes(&importer->state.header, row->header);
     rc = pl_loader_add(&importer->loader, row, why);
     if (rc == 0 && pl_swaps_are_full(&importer->swaps.swaps))
         rc = pl_import_swaps_flush(&importer->swaps, pl_loader_flush(&importer->loader, why), why);
@@ -223,10 +241,61 @@ static int row_read(void *state, const struct pl_row *read, struct pl_reason *wh
     return rc == 0 && row->is_truncated ? pl_loader_flush(&importer->loader, why) : rc;
 }
 
+static int flush_rows(void *state, struct pl_reason *why)
+{
+    return pl_loader_flush(&((struct importer *)state)->loader, why);
+}
+
+static bool sorts(const struct importer *importer)
+{
+    return !importer->transfer->is_dry_run && !importer->needs_file_order &&
+           (importer->read_bytes > UNSORTED_BYTES || importer->loader.db->fill != NULL);
+}
+
+static void advise_on_indexes(const struct importer *importer)
+{
+    if (importer->was_empty && importer->loader.db->fill == NULL &&
+        (pl_table_properties(importer->table) & PL_TABLE_HAS_GLOBAL_INDEX) != 0)
+        pl_progress_note("a large import is much faster if the table gets its global indexes afterwards");
+}
+
+static int row_read(void *state, const struct pl_row *read, struct pl_reason *why)
+{
+    struct importer *importer = state;
+    struct pl_row row = *read;
+    struct pl_seen_key key = { 0 };
+    int rc = check_row(importer, &row, &key);
+    bool is_done = importer->read_count < importer->skip_count;
+
+    if (rc != 0)
+        return rc;
+    row.number = importer->read_count++;
+    importer->read_bytes += row.text.len;
+    if (importer->state.header.len == 0 && !is_done && !importer->transfer->is_dry_run)
+        pl_buf_append_bytes(&importer->state.header, row.header);
+    if (is_done || !sorts(importer))
+        return send_row(importer, &row, key, is_done, why);
+    if (importer->sort.rows == NULL)
+        advise_on_indexes(importer);
+    rc = pl_import_sort_add(&importer->sort, &row, key, why);
+    importer->has_failed = rc != 0;
+    return rc;
+}
+
+static int pipe_paused(void *state, struct pl_reason *why)
+{
+    struct importer *importer = state;
+    int rc = pl_import_sort_send(&importer->sort, false, why);
+
+    importer->has_failed = rc != 0;
+    return rc;
+}
+
 static int row_done(void *state, const struct pl_row *row, struct pl_reason *why)
 {
     struct importer *importer = state;
-    int rc = pl_import_swaps_add(&importer->swaps, row, why);
+    int rc = importer->sort.is_sending ? pl_import_sort_done(&importer->sort, row, why)
+                                       : pl_import_swaps_add(&importer->swaps, row, why);
 
     return rc != 0 ? rc : pl_progress_show(&importer->meter, put_count(importer), why);
 }
@@ -262,6 +331,7 @@ static int read_file(struct importer *importer, struct pl_reason *why)
                                .period = period_read,
                                .note = pl_progress_note,
                                .left_out = left_out,
+                               .pause = pipe_paused,
                                .state = importer };
 
     if (job.path != NULL && pl_folder_has(job.path, PL_BACKUP_MANIFEST) &&
@@ -271,14 +341,32 @@ static int read_file(struct importer *importer, struct pl_reason *why)
     return pl_format_read(&job, why);
 }
 
+/* `read_rc` is the result of reading the file. The rows before its damage count. Returns the first failure. */
+static int finish_rows(struct importer *importer, int read_rc, struct pl_reason *why)
+{
+    struct pl_directory_fill *fill = importer->loader.db->fill;
+    struct pl_reason failure = { 0 };
+    int rc;
+
+    if (importer->has_failed || importer->loader.failed || read_rc == PL_ECANCELLED)
+        return read_rc;
+    rc = pl_import_sort_send(&importer->sort, true, &failure);
+    if (rc == 0)
+        rc = pl_loader_flush(&importer->loader, &failure);
+    if (rc == 0 && fill != NULL)
+        rc = pl_directory_fill_finish(fill, &failure);
+    if (rc == 0)
+        importer->state.is_tentative = false;
+    return rc != 0 ? pl_reason_set(why, rc, "%s", pl_reason_text(&failure, rc)) : read_rc;
+}
+
 static int load_rows(struct importer *importer, struct pl_database *db, struct pl_reason *why)
 {
     const struct pl_transfer *transfer = importer->transfer;
-    struct pl_reason ignored;
     int rc;
 
-    importer->skip_count = importer->state.row_count;
-    importer->is_resumed = importer->skip_count > 0;
+    importer->skip_count = importer->state.counts.rows;
+    importer->is_resumed = importer->skip_count > 0 || importer->state.portion.end_row != 0;
     importer->loader = (struct pl_loader){
         .db = db, .table = transfer->table, .done = row_done, .state = importer, .is_raw = transfer->is_raw
     };
@@ -288,11 +376,20 @@ static int load_rows(struct importer *importer, struct pl_database *db, struct p
         importer->loader.keeps_items =
             pl_table_has_unique_index(importer->table) || pl_table_has_claims(importer->table);
     importer->swaps = (struct pl_import_swaps){ db, importer->table, &importer->state, transfer->is_raw };
-    rc = read_file(importer, why);
+    importer->sort = (struct pl_import_sort){ .table = importer->table,
+                                              .state = &importer->state,
+                                              .seen = &importer->seen,
+                                              .meter = &importer->meter,
+                                              .is_spread = db->directory == NULL,
+                                              .is_pipe = !pl_path_can_be_read_again(transfer->path),
+                                              .send = send_row,
+                                              .flush = flush_rows,
+                                              .callback_state = importer };
+    importer->state.is_tentative = pl_directory_can_fill(db->directory);
+    rc = importer->state.is_tentative ? pl_database_begin_fill(db, transfer->table, why) : 0;
     if (rc == 0)
-        rc = pl_loader_flush(&importer->loader, why);
-    else if (!importer->loader.failed && rc != PL_ECANCELLED)
-        (void)pl_loader_flush(&importer->loader, &ignored); /* the rows before a file's damage count */
+        rc = finish_rows(importer, read_file(importer, why), why);
+    pl_import_sort_deinit(&importer->sort);
     pl_loader_deinit(&importer->loader);
     rc = pl_import_swaps_flush(&importer->swaps, rc, why);
     if (rc == 0 && importer->period.to_ms != 0 && (!transfer->keeps_existing || importer->was_empty))
@@ -302,7 +399,7 @@ static int load_rows(struct importer *importer, struct pl_database *db, struct p
 
 static void report_replaced(const struct importer *importer)
 {
-    uint64_t count = importer->state.replaced_count;
+    uint64_t count = importer->state.counts.replaced;
     const char *rows = count == 1 ? "row" : "rows";
     bool has_repeated = importer->is_resumed || importer->loader.lost_replies;
 
@@ -317,25 +414,38 @@ static void report_replaced(const struct importer *importer)
         pl_progress_note("%" PRIu64 " %s replaced an item with the same key", count, rows);
 }
 
-static int tell_result(const struct importer *importer, int rc, struct pl_reason *why)
+static void report_stop(const struct importer *importer, int rc)
 {
     const struct pl_import_state *state = &importer->state;
     bool is_damaged = rc == PL_ESYNTAX || rc == PL_EINVALID || rc == PL_ECORRUPT || rc == PL_ELIMIT;
+    const char *advice =
+        state->progress_path[0] != '\0' && !is_damaged ? "; the same command goes on from there" : "";
 
-    if (rc != 0 && state->row_count > 0)
-        pl_progress_note(
-            "stopped after row %" PRIu64 "%s", state->row_count,
-            state->progress_path[0] != '\0' && !is_damaged ? "; the same command goes on from there" : "");
-    if (rc != 0)
+    if (state->is_tentative && importer->read_count > 0)
+        pl_progress_note("nothing was imported");
+    else if (state->is_in_portion)
+        pl_progress_note("stopped after row %" PRIu64 ", and %" PRIu64 " of the later rows%s",
+                         state->portion.before.rows, state->counts.rows - state->portion.before.rows, advice);
+    else if (state->counts.rows > 0)
+        pl_progress_note("stopped after row %" PRIu64 "%s", state->counts.rows, advice);
+}
+
+static int tell_result(const struct importer *importer, int rc, struct pl_reason *why)
+{
+    const struct pl_import_state *state = &importer->state;
+
+    if (rc != 0) {
+        report_stop(importer, rc);
         return rc;
+    }
     pl_progress_end(&importer->meter, put_count(importer), "into", importer->transfer->table);
-    if (state->deleted_count > 0)
-        pl_progress_note("and deleted %" PRIu64, state->deleted_count);
-    if (state->replaced_count > 0)
+    if (state->counts.deleted > 0)
+        pl_progress_note("and deleted %" PRIu64, state->counts.deleted);
+    if (state->counts.replaced > 0)
         report_replaced(importer);
-    if (state->rejected_count > 0)
-        return pl_reason_set(why, PL_EREJECTED, "%" PRIu64 " %s rejected: see %s", state->rejected_count,
-                             state->rejected_count == 1 ? "row was" : "rows were", state->rejected_path);
+    if (state->counts.rejected > 0)
+        return pl_reason_set(why, PL_EREJECTED, "%" PRIu64 " %s rejected: see %s", state->counts.rejected,
+                             state->counts.rejected == 1 ? "row was" : "rows were", state->rejected_path);
     return 0;
 }
 

@@ -14,9 +14,8 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#define PROGRESS_LINE                                                                                        \
-    "perilune import %" PRIx64 " rows %" PRIu64 " deleted %" PRIu64 " rejected %" PRIu64 " bytes %" PRIu64   \
-    " replaced %" PRIu64 "\n"
+#define COUNTS                                                                                               \
+    " rows %" PRIu64 " deleted %" PRIu64 " rejected %" PRIu64 " bytes %" PRIu64 " replaced %" PRIu64 "\n"
 
 enum { SAVE_MS = 250, REJECTIONS_SHOWN = 3, MANIFEST_DEPTH_MAX = 3 };
 
@@ -84,13 +83,26 @@ static int name_file(char out[PATH_MAX], const char *given, const char *base, co
                          : pl_path_format(out, why, "%.*s.%s", (int)len, base, extension);
 }
 
-static bool has_rejected_rows(const struct pl_import_state *state)
+/* False if they are not there, or their rejected rows are gone. */
+static bool read_counts(const struct pl_import_state *state, FILE *file, struct pl_import_counts *out)
 {
-    struct stat file;
+    struct stat facts;
 
-    return state->rejected_bytes == 0 ||
-           (stat(state->rejected_path, &file) == 0 &&
-            (!S_ISREG(file.st_mode) || (uint64_t)file.st_size >= state->rejected_bytes));
+    if (fscanf(file, COUNTS, &out->rows, &out->deleted, &out->rejected, &out->rejected_bytes,
+               &out->replaced) != 5)
+        return false;
+    return out->rejected_bytes == 0 ||
+           (stat(state->rejected_path, &facts) == 0 &&
+            (!S_ISREG(facts.st_mode) || (uint64_t)facts.st_size >= out->rejected_bytes));
+}
+
+static void read_portion(struct pl_import_state *state, FILE *file)
+{
+    struct pl_import_portion portion = { .before = state->counts };
+
+    if (fscanf(file, "sorted until %" SCNu64 " order %" SCNu32, &portion.end_row, &portion.order) == 2 &&
+        read_counts(state, file, &portion.saved) && portion.saved.rows >= portion.before.rows)
+        state->portion = portion;
 }
 
 /* A power loss may leave the file empty. Any other file of that name is somebody else's, and is not replaced. */
@@ -100,26 +112,29 @@ static int load_progress(struct pl_import_state *state, struct pl_reason *why)
     uint64_t fingerprint;
     struct stat facts;
     int fields = 0;
+    bool fits;
 
     if (file == NULL)
         return 0;
     if (fstat(fileno(file), &facts) == 0 && S_ISREG(facts.st_mode))
-        fields = fscanf(file, PROGRESS_LINE, &fingerprint, &state->row_count, &state->deleted_count,
-                        &state->rejected_count, &state->rejected_bytes, &state->replaced_count);
+        fields = fscanf(file, "perilune import %" SCNx64, &fingerprint);
+    fits = fields == 1 && fingerprint == state->fingerprint && read_counts(state, file, &state->counts);
+    if (fits)
+        read_portion(state, file);
     fclose(file);
     if (fields == 0)
         return pl_reason_set(
             why, PL_EINUSE,
             "%s is not the progress of an import: remove it, or name another file with --progress",
             state->progress_path);
-    if (fields == 6 && fingerprint == state->fingerprint && has_rejected_rows(state)) {
-        pl_progress_note("going on after row %" PRIu64 "; remove %s to start over", state->row_count,
+    if (fits) {
+        pl_progress_note("going on after row %" PRIu64 "%s; remove %s to start over", state->counts.rows,
+                         state->portion.end_row != 0 ? ", without the later rows that are done" : "",
                          state->progress_path);
         return 0;
     }
     pl_progress_note("starting over: the files, the table or the flags have changed since the last attempt");
-    state->row_count = state->deleted_count = state->rejected_count = state->rejected_bytes =
-        state->replaced_count = 0;
+    state->counts = (struct pl_import_counts){ 0 };
     return 0;
 }
 
@@ -134,14 +149,13 @@ int pl_import_state_open(struct pl_import_state *state, const struct pl_transfer
                          uint64_t table_identity, struct pl_reason *why)
 {
     struct stat file = { 0 };
-    char resolved[PATH_MAX];
     bool resumes;
     int rc;
 
     *state = (struct pl_import_state){ .saved_ms = pl_progress_now_ms() };
     if (transfer->path != NULL && stat(transfer->path, &file) != 0)
         return pl_file_failed("read", transfer->path, why);
-    resumes = (S_ISREG(file.st_mode) && pl_file_resolve(transfer->path, resolved)) || S_ISDIR(file.st_mode);
+    resumes = pl_path_can_be_read_again(transfer->path);
     rc = name_file(state->rejected_path, transfer->rejected_path, resumes ? transfer->path : transfer->table,
                    "rejected", why);
     if (rc != 0 || !resumes)
@@ -189,7 +203,7 @@ static bool open_rejected(struct pl_import_state *state)
     bool is_regular = pl_file_resolve(state->rejected_path, path);
     int fd;
 
-    if (is_regular && state->rejected_bytes == 0 && !keep_earlier_rows(path))
+    if (is_regular && state->counts.rejected_bytes == 0 && !keep_earlier_rows(path))
         return false;
     fd = open(state->rejected_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0)
@@ -203,7 +217,7 @@ static bool open_rejected(struct pl_import_state *state)
         return true;
     (void)fchmod(fd, 0600); /* not every file system has permissions */
     /* Rows that were rejected after the last saved progress will be rejected again. */
-    return ftruncate(fd, (off_t)state->rejected_bytes) == 0;
+    return ftruncate(fd, (off_t)state->counts.rejected_bytes) == 0;
 }
 
 /* Bytes that are no UTF-8 are written as a binary value, so that nothing of a row is lost. */
@@ -219,7 +233,7 @@ static int reject(struct pl_import_state *state, const struct pl_row *row, struc
     struct pl_buf *line = &state->line;
     struct pl_json_writer w = { .out = line };
 
-    if (state->rejected_count < REJECTIONS_SHOWN)
+    if (state->counts.rejected < REJECTIONS_SHOWN)
         pl_progress_note("%s:%" PRIu64 ": %s", row->file, row->line, row->reason);
     pl_buf_clear(line);
     pl_json_begin_object(&w, NULL);
@@ -238,12 +252,33 @@ static int reject(struct pl_import_state *state, const struct pl_row *row, struc
     if ((state->rejected == NULL && !open_rejected(state)) ||
         fwrite(line->data, line->len, 1, state->rejected) != 1 || fflush(state->rejected) != 0)
         return cannot_reject(state, why);
-    state->rejected_bytes += line->len;
-    state->rejected_count++;
+    state->counts.rejected_bytes += line->len;
+    state->counts.rejected++;
     return 0;
 }
 
 /* ---- progress --------------------------------------------------------------------------------------- */
+
+static void write_counts(FILE *file, const struct pl_import_counts *counts)
+{
+    fprintf(file, COUNTS, counts->rows, counts->deleted, counts->rejected, counts->rejected_bytes,
+            counts->replaced);
+}
+
+/* Until a resumed import has sorted its portion again, that stays as it was saved. */
+static void write_lines(FILE *file, const struct pl_import_state *state)
+{
+    const struct pl_import_portion *portion = &state->portion;
+    bool has_portion =
+        state->is_in_portion || (portion->end_row != 0 && portion->before.rows == state->counts.rows);
+
+    fprintf(file, "perilune import %" PRIx64, state->fingerprint);
+    write_counts(file, has_portion ? &portion->before : &state->counts);
+    if (!has_portion)
+        return;
+    fprintf(file, "sorted until %" PRIu64 " order %" PRIu32, portion->end_row, portion->order);
+    write_counts(file, state->is_in_portion ? &state->counts : &portion->saved);
+}
 
 /* It needs no sync: older progress only makes the next attempt repeat more rows. */
 static bool write_progress(const struct pl_import_state *state)
@@ -254,8 +289,7 @@ static bool write_progress(const struct pl_import_state *state)
 
     if (file == NULL)
         return false;
-    fprintf(file, PROGRESS_LINE, state->fingerprint, state->row_count, state->deleted_count,
-            state->rejected_count, state->rejected_bytes, state->replaced_count);
+    write_lines(file, state);
     if (fclose(file) == 0 && rename(path, state->progress_path) == 0)
         return true;
     unlink(path);
@@ -265,7 +299,8 @@ static bool write_progress(const struct pl_import_state *state)
 static void save_progress(struct pl_import_state *state)
 {
     state->saved_ms = pl_progress_now_ms();
-    if (state->progress_path[0] == '\0' || state->deferred_count > 0 || write_progress(state))
+    if (state->progress_path[0] == '\0' || state->deferred_count > 0 || state->is_tentative ||
+        write_progress(state))
         return;
     pl_progress_note("cannot write %s: %s. To be able to resume, choose another file with --progress",
                      state->progress_path, strerror(errno));
@@ -279,9 +314,9 @@ int pl_import_state_add(struct pl_import_state *state, const struct pl_row *row,
 
     if (rc != 0)
         return rc;
-    state->row_count++;
-    state->replaced_count += row->has_replaced;
-    state->deleted_count += row->kind == PL_ROW_DELETE;
+    state->counts.rows++;
+    state->counts.replaced += row->has_replaced;
+    state->counts.deleted += row->kind == PL_ROW_DELETE;
     if (pl_progress_now_ms() - state->saved_ms >= SAVE_MS)
         save_progress(state);
     return 0;
@@ -289,7 +324,7 @@ int pl_import_state_add(struct pl_import_state *state, const struct pl_row *row,
 
 void pl_import_state_defer(struct pl_import_state *state)
 {
-    state->row_count++;
+    state->counts.rows++;
     state->deferred_count++;
 }
 
@@ -298,16 +333,34 @@ int pl_import_state_add_deferred(struct pl_import_state *state, const struct pl_
 {
     int rc = row->kind == PL_ROW_REJECTED ? reject(state, row, why) : 0;
 
-    state->replaced_count += row->has_replaced;
+    state->counts.replaced += row->has_replaced;
     state->deferred_count -= rc == 0;
     return rc;
+}
+
+uint64_t pl_import_state_begin_portion(struct pl_import_state *state, uint64_t end_row, uint32_t order)
+{
+    struct pl_import_portion *portion = &state->portion;
+
+    if (portion->end_row == end_row && portion->order == order && portion->before.rows == state->counts.rows)
+        state->counts = portion->saved;
+    else
+        *portion = (struct pl_import_portion){ end_row, order, .before = state->counts };
+    state->is_in_portion = true;
+    return state->counts.rows - portion->before.rows;
+}
+
+void pl_import_state_end_portion(struct pl_import_state *state)
+{
+    state->portion = (struct pl_import_portion){ 0 };
+    state->is_in_portion = false;
 }
 
 int pl_import_state_close(struct pl_import_state *state, int rc, struct pl_reason *why)
 {
     if (state->rejected != NULL && fclose(state->rejected) != 0 && rc == 0)
         rc = cannot_reject(state, why);
-    if (rc != 0 && state->row_count > 0)
+    if (rc != 0 && state->counts.rows > 0)
         save_progress(state);
     if (rc == 0 && state->progress_path[0] != '\0')
         unlink(state->progress_path);

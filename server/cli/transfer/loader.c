@@ -10,16 +10,39 @@ enum outcome { UNKNOWN, CREATED, REPLACED };
 
 /* In the queue it is followed by the file's name, the row's text, its item, and the request or else the reason. */
 struct entry {
-    uint64_t line;
+    uint64_t line, number;
     size_t file_bytes, text_bytes, item_bytes, request_bytes;
     int kind;
     uint8_t outcome;
     bool is_truncated;
 };
 
+static void write_request(const struct pl_loader *loader, const struct pl_row *row, struct pl_buf *out)
+{
+    pl_buf_append_bytes(out, pl_str(row->kind == PL_ROW_PUT ? "PUT " : "DEL "));
+    pl_buf_append_bytes(out, pl_str(loader->table));
+    pl_buf_append_byte(out, ' ');
+    if (row->is_verbatim)
+        pl_buf_append_bytes(out, row->text);
+    else
+        pl_json_write_item(out, PL_JSON_PLAIN, row->item);
+    if (loader->absent_key.len > 0) {
+        pl_buf_append_bytes(out, pl_str(" IF attribute_not_exists(#k) NAMES {\"#k\":"));
+        pl_json_write_string(out, loader->absent_key);
+        pl_buf_append_byte(out, '}');
+    }
+    if (loader->is_raw)
+        pl_buf_append_bytes(out, pl_str(" RAW"));
+    else if (row->keeps_any_ttl)
+        pl_buf_append_bytes(out, pl_str(" DYNAMODB"));
+    if (row->kind == PL_ROW_PUT)
+        pl_buf_append_bytes(out, pl_str(" COUNT"));
+}
+
 static int enqueue(struct pl_loader *loader, const struct pl_row *row)
 {
     struct entry entry = { .line = row->line,
+                           .number = row->number,
                            .file_bytes = strlen(row->file) + 1,
                            .text_bytes = row->text.len,
                            .item_bytes =
@@ -34,23 +57,10 @@ static int enqueue(struct pl_loader *loader, const struct pl_row *row)
     pl_buf_append_bytes(queue, row->text);
     pl_buf_append(queue, row->item.bytes.data, entry.item_bytes);
     request_start = queue->len;
-    if (row->kind == PL_ROW_REJECTED) {
+    if (row->kind == PL_ROW_REJECTED)
         pl_buf_append(queue, row->reason, strlen(row->reason) + 1);
-    } else {
-        pl_buf_append_bytes(queue, pl_str(row->kind == PL_ROW_PUT ? "PUT " : "DEL "));
-        pl_buf_append_bytes(queue, pl_str(loader->table));
-        pl_buf_append_byte(queue, ' ');
-        pl_json_write_item(queue, PL_JSON_PLAIN, row->item);
-        if (loader->absent_key.len > 0) {
-            pl_buf_append_bytes(queue, pl_str(" IF attribute_not_exists(#k) NAMES {\"#k\":"));
-            pl_json_write_string(queue, loader->absent_key);
-            pl_buf_append_byte(queue, '}');
-        }
-        if (loader->is_raw)
-            pl_buf_append_bytes(queue, pl_str(" RAW"));
-        else if (row->keeps_any_ttl)
-            pl_buf_append_bytes(queue, pl_str(" DYNAMODB"));
-    }
+    else
+        write_request(loader, row, queue);
     if (pl_buf_status(queue) != 0)
         return PL_ENOMEM;
     entry.request_bytes = queue->len - request_start;
@@ -72,6 +82,7 @@ static size_t read_entry(const struct pl_loader *loader, size_t offset, struct p
                             .reason = request->data,
                             .file = file,
                             .line = entry.line,
+                            .number = entry.number,
                             .is_truncated = entry.is_truncated,
                             .text = pl_bytes(file + entry.file_bytes, entry.text_bytes) };
     return (size_t)(request->data + request->len - loader->queue.data);
@@ -101,15 +112,17 @@ static void send_waiting(struct pl_loader *loader)
         if (row.kind == PL_ROW_REJECTED)
             continue;
         loader->in_flight++;
-        if (row.kind == PL_ROW_PUT) {
-            pl_buf_append_bytes(&client->output, request);
-            request = pl_str(" COUNT");
-        }
         if (pl_shell_client_unsent_bytes(client) < SEND_BYTES)
             (void)pl_shell_client_queue(client, request, NULL);
         else
             (void)pl_shell_client_send(client, request, NULL);
     }
+}
+
+/* `reply` is a success, or a failed condition. */
+static bool has_found_item(const struct pl_reply_line *reply)
+{
+    return reply->kind == PL_REPLY_ERR || (reply->text.len > 0 && reply->text.data[0] != '0');
 }
 
 /* Record the reply to the entry at `offset`: a success, or a failed condition. Returns true if its first write has found an item. */
@@ -118,9 +131,7 @@ static bool record_outcome(struct pl_loader *loader, size_t offset, const struct
     char *outcome = loader->queue.data + offset + offsetof(struct entry, outcome);
 
     if (*outcome == UNKNOWN)
-        *outcome = reply->kind != PL_REPLY_ERR && (reply->text.len == 0 || reply->text.data[0] == '0')
-                       ? CREATED
-                       : REPLACED;
+        *outcome = has_found_item(reply) ? REPLACED : CREATED;
     return *outcome == REPLACED;
 }
 
@@ -196,10 +207,39 @@ static int run(struct pl_loader *loader, size_t bytes_max, struct pl_reason *why
     return rc;
 }
 
+static int write_directly(struct pl_loader *loader, struct pl_row row, struct pl_reason *why)
+{
+    struct pl_reply_line reply;
+    struct pl_reason refusal;
+    int rc;
+
+    if (row.kind == PL_ROW_REJECTED)
+        return loader->done(loader->state, &row, why);
+    pl_buf_clear(&loader->request);
+    write_request(loader, &row, &loader->request);
+    if (pl_buf_status(&loader->request) != 0)
+        return PL_ENOMEM;
+    rc = pl_database_fill(loader->db, pl_buf_view(&loader->request), &reply, &refusal);
+    if (rc == 0 || rc == PL_ECONDITION) {
+        row.has_replaced = has_found_item(&reply);
+    } else if (concerns_the_row(rc)) {
+        row.kind = PL_ROW_REJECTED;
+        row.reason = refusal.text;
+    } else {
+        return pl_reason_set(why, rc, "%s", refusal.text);
+    }
+    return loader->done(loader->state, &row, why);
+}
+
 int pl_loader_add(struct pl_loader *loader, const struct pl_row *row, struct pl_reason *why)
 {
     int rc;
 
+    if (loader->db->fill != NULL) {
+        rc = write_directly(loader, *row, why);
+        loader->failed = rc != 0;
+        return rc;
+    }
     if (loader->first > QUEUE_BYTES_MAX) {
         pl_buf_consume(&loader->queue, loader->first);
         loader->next -= loader->first;
@@ -227,4 +267,5 @@ void pl_loader_deinit(struct pl_loader *loader)
     for (; loader->in_flight > 0; loader->in_flight--)
         (void)pl_shell_client_receive(&loader->db->client, &reply, NULL);
     pl_buf_deinit(&loader->queue);
+    pl_buf_deinit(&loader->request);
 }

@@ -14,6 +14,8 @@
  * After a transient failure all rows from the failed one on are sent again, in order, so that the last row of a key
  * always wins. The window then starts at one row, and grows with each reply.
  *
+ * During a direct fill of the database, each row is done at once.
+ *
  * Set the members before `queue`, and zero the others.
  */
 struct pl_loader {
@@ -27,7 +29,7 @@ struct pl_loader {
     /* The name of the partition key, if existing items are to stay. `has_replaced` then means that the row was skipped. */
     struct pl_bytes absent_key;
 
-    struct pl_buf queue;
+    struct pl_buf queue, request;
     size_t first, next; /* offsets */
     uint32_t in_flight, window;
     bool failed;

@@ -73,6 +73,7 @@ static bool has_known_values(const struct pl_index *index)
 static int take_values(struct pl_preview *preview, struct pl_item item, uint32_t first, struct pl_reason *why)
 {
     const struct pl_index *index;
+    struct pl_seen_key key;
     int rc;
 
     while (first < preview->table->index_count && !has_known_values(&preview->table->indexes[first]))
@@ -80,13 +81,17 @@ static int take_values(struct pl_preview *preview, struct pl_item item, uint32_t
     if (first == preview->table->index_count)
         return 0;
     index = &preview->table->indexes[first];
-    rc = pl_seen_keys_put(&preview->values[first], &index->keys, item);
+    rc = pl_seen_keys_hash(&preview->values[first], &index->keys, item, false, &key);
+    if (rc == 0)
+        rc = pl_seen_keys_add(&preview->values[first], key);
     if (rc != 0)
         return rc == PL_EEXISTS ? pl_unique_explain(index, NULL, why) : rc;
     rc = take_values(preview, item, first + 1, why);
-    return rc == PL_EREJECTED && pl_seen_keys_delete(&preview->values[first], &index->keys, item) != 0
-               ? PL_ENOMEM
-               : rc;
+    if (rc == PL_EREJECTED &&
+        (pl_seen_keys_hash(&preview->values[first], &index->keys, item, true, &key) != 0 ||
+         pl_seen_keys_add(&preview->values[first], key) != 0))
+        return PL_ENOMEM;
+    return rc;
 }
 
 static int collect_types(struct pl_preview *preview, struct pl_bytes item)

@@ -44,6 +44,12 @@ int pl_progress_show(struct pl_progress_meter *meter, uint64_t count, struct pl_
     return pl_cancel_check(why);
 }
 
+void pl_progress_phase(const struct pl_progress_meter *meter, const char *phase)
+{
+    if (pl_progress_now_ms() - meter->start_ms >= LOG_MS)
+        pl_progress_note("%s", phase);
+}
+
 void pl_progress_end(const struct pl_progress_meter *meter, uint64_t count, const char *preposition,
                      const char *name)
 {

@@ -17,6 +17,9 @@ struct pl_progress_meter pl_progress_begin(const char *verb, uint64_t total);
 /** Cheap enough for every item. Fails as pl_cancel_check(). */
 int pl_progress_show(struct pl_progress_meter *meter, uint64_t count, struct pl_reason *why);
 
+/** Name a further phase of the command, if it has taken long enough for somebody to wonder. */
+void pl_progress_phase(const struct pl_progress_meter *meter, const char *phase);
+
 /** "exported 4 items from Users in 0.1 s" */
 void pl_progress_end(const struct pl_progress_meter *meter, uint64_t count, const char *preposition,
                      const char *name);

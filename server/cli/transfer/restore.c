@@ -3,12 +3,14 @@
 #include "cli/format/output.h"
 #include "cli/transfer/backup_reader.h"
 #include "cli/transfer/progress.h"
+#include "cli/transfer/restore_check.h"
 #include "cli/transfer/transfer.h"
 #include "engine/catalog/catalog.h"
 #include "engine/script/modules/pack.h"
 #include "engine/shard/heads.h"
 #include "storage/raft/state_transfer.h"
 #include "storage/store/recovery.h"
+#include "storage/store/tree_writer.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -19,7 +21,7 @@
 
 /*
  * A backup becomes a one-node database. Its records go straight into the store of a new directory, and one
- * checkpoint makes them durable. The directory is then opened and checked, before it gets its place.
+ * checkpoint makes them durable. They are checked as they pass, and the directory is opened once before it gets its place.
  */
 struct restore {
     const struct pl_transfer *transfer;
@@ -30,54 +32,79 @@ struct restore {
     struct pl_progress_meter meter;
     bool has_modules; /* a file was written to SCRIPTS */
     struct pl_catalog_restore catalog;
+    struct pl_tree_writer *writer;
+    struct pl_restore_check *check;
+    bool is_sound; /* that check has proved it */
     struct pl_reason *why;
 };
 
-static int put_record(struct restore *restore, struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value,
-                      int64_t now_ms)
+static int put_record(struct restore *restore, struct pl_bytes key, struct pl_bytes value, int64_t now_ms)
 {
     struct pl_buf changed = { 0 };
+    uint8_t head[PL_HEAD_BYTES];
     int rc = pl_catalog_restore_record(key, value, &restore->catalog, &changed);
 
+    value = pl_heads_restored_value(key, rc == 1 ? pl_buf_view(&changed) : value, now_ms, head);
     if (rc >= 0)
-        rc = pl_heads_put_restored(txn, key, rc == 1 ? pl_buf_view(&changed) : value, now_ms);
+        rc = pl_tree_writer_put(restore->writer, key, value);
+    pl_restore_check_note(restore->check, key, value);
     pl_buf_deinit(&changed);
     return rc;
 }
 
 /* Only a cluster keeps Lua modules and the bookmark of a backfill in its catalog. */
-static int put_records(struct restore *restore, struct pl_store *store, struct pl_bytes records)
+static int put_records(struct restore *restore, struct pl_bytes records)
 {
     struct pl_clock clock = pl_clock_system();
     int64_t now_ms = pl_clock_wall_ms(&clock), made_ms = (int64_t)restore->reader.manifest.at_ms;
     struct pl_bytes key, value;
-    struct pl_txn *txn;
-    int rc = pl_txn_begin(store, &txn);
+    int rc = 0;
 
-    if (rc != 0)
-        return rc;
     restore->catalog.gap = (struct pl_history_gap){ (int64_t)restore->reader.manifest.gap_after_ms,
                                                     now_ms > made_ms ? now_ms : made_ms };
     while (rc == 0 && pl_state_transfer_take_record(&records, &key, &value) == 1)
         if (!pl_catalog_is_of_cluster(key))
-            rc = put_record(restore, txn, key, value, now_ms);
+            rc = put_record(restore, key, value, now_ms);
+    if (rc != 0 || !pl_tree_writer_is_due(restore->writer))
+        return rc;
+    rc = pl_tree_writer_commit(restore->writer);
     if (rc == 0)
-        return pl_txn_commit(txn);
-    pl_txn_abort(txn);
+        pl_restore_check_advance(restore->check);
     return rc;
 }
 
-static int fill_store(struct restore *restore, struct pl_recovered *files)
+static int cannot_write(const struct restore *restore, int rc)
+{
+    return pl_reason_set(restore->why, rc, "cannot write to %s: %s", restore->transfer->destination,
+                         rc == PL_EFULL ? "the disk is full" : pl_error_sentence(rc));
+}
+
+static int put_blocks(struct restore *restore)
 {
     int rc = 0;
 
     while (rc == 0 && (rc = pl_backup_reader_next_block(&restore->reader, restore->why)) == 1) {
-        rc = put_records(restore, files->store, restore->reader.records);
+        rc = put_records(restore, restore->reader.records);
         if (rc != 0)
-            return pl_reason_set(restore->why, rc, "cannot write to %s: %s", restore->transfer->destination,
-                                 rc == PL_EFULL ? "the disk is full" : pl_error_sentence(rc));
+            return cannot_write(restore, rc);
         rc = pl_progress_show(&restore->meter, restore->reader.item_count, restore->why);
     }
+    if (rc != 0)
+        return rc;
+    rc = pl_tree_writer_finish(restore->writer);
+    return rc != 0 ? cannot_write(restore, rc) : 0;
+}
+
+static int fill_store(struct restore *restore, struct pl_recovered *files)
+{
+    int rc;
+
+    restore->writer = pl_tree_writer_new(files->store);
+    restore->check = pl_restore_check_new(files->store, (uint32_t)restore->reader.manifest.partition_count);
+    rc = restore->writer == NULL || restore->check == NULL ? PL_ENOMEM : put_blocks(restore);
+    restore->is_sound = rc == 0 && pl_restore_check_finish(restore->check);
+    pl_restore_check_free(restore->check);
+    pl_tree_writer_free(restore->writer);
     return rc != 0 ? rc : pl_recovery_checkpoint(files, restore->why);
 }
 
@@ -156,11 +183,15 @@ static int write_modules(struct restore *restore, const char *root)
  * The backup is intact by its checksums, so a fault here was in the original too. That is reported, but must not
  * keep anybody from their data.
  */
-static int check_directory(const char *path, struct pl_reason *why)
+static int check_directory(const struct restore *restore, const char *path)
 {
     struct pl_buf report = { 0 };
-    int rc = pl_directory_check(path, &report, why);
+    int rc;
 
+    if (restore->is_sound)
+        return pl_directory_try(path, restore->why);
+    pl_progress_phase(&restore->meter, "checking the restored data");
+    rc = pl_directory_check(path, &report, restore->why);
     if (rc == 0 && report.len > 0)
         pl_progress_note("warning: the database had faults when it was backed up: %.*s", (int)report.len,
                          report.data);
@@ -206,7 +237,7 @@ static int fill_folder(struct restore *restore)
     if (rc == 0)
         rc = write_modules(restore, folder.staging);
     if (rc == 0)
-        rc = check_directory(folder.staging, restore->why);
+        rc = check_directory(restore, folder.staging);
     if (rc == 0)
         rc = pl_cancel_check(restore->why);
     return pl_new_folder_close(&folder, rc, "format", restore->why);

@@ -15,14 +15,14 @@ enum { SUFFIX_DIGITS = 8, STEM_MAX = PL_TABLE_NAME_MAX - (sizeof PL_CATALOG_INCO
 enum { POLL_US = 50000, STALLED_MS = 60000 };
 
 /*
- *     verify the backup ─▸ CREATE with keys and indexes ─▸ put the items ─▸ ALTER for the name and other settings
+ *     verify the backup ─▸ CREATE with the keys ─▸ put the items ─▸ add the indexes ─▸ ALTER for the name and other settings
  *
  * So the items are neither throttled nor streamed, and the table can be dropped after a failure. Until the last step
  * it is named NAME.incomplete-restore-1a2b3c4d, so even a killed process leaves nothing that looks complete. The
  * random suffix keeps two restores from writing to one table.
  *
- * A table may have items that a later index has skipped, and that a put would not accept. If an item is refused, the restore therefore
- * starts again without indexes. They are added after the items, and their backfill skips the same items.
+ * A backfill is faster than scattered entries. It also skips the items that the original index has skipped, and that a put would
+ * not accept.
  */
 struct restore {
     const struct pl_transfer *transfer;
@@ -33,7 +33,7 @@ struct restore {
     uint64_t count;
     uint64_t id;        /* of the new table */
     char *late_indexes; /* the patch that adds the indexes after the items, or NULL */
-    bool has_refused_item, has_duplicates, leaves_backfill;
+    bool has_duplicates, leaves_backfill;
     char staging[PL_TABLE_NAME_MAX + 1]; /* the table's name while it is filled */
     struct pl_reason *why;
 };
@@ -176,8 +176,7 @@ static int row_done(void *state, const struct pl_row *row, struct pl_reason *why
 {
     struct restore *restore = state;
 
-    restore->has_refused_item = row->kind == PL_ROW_REJECTED;
-    if (restore->has_refused_item)
+    if (row->kind == PL_ROW_REJECTED)
         return pl_reason_set(why, PL_EINVALID, "an item was refused: %s", row->reason);
     return pl_progress_show(&restore->meter, ++restore->count, why);
 }
@@ -191,7 +190,6 @@ static int put_items(struct restore *restore)
     int rc = 0;
 
     restore->meter = pl_progress_begin("restored", restore->table->item_count);
-    restore->count = 0;
     while (rc == 0 && (rc = pl_backup_reader_next_item(&restore->reader, restore->table->id, &row.item,
                                                        restore->why)) == 1)
         rc = pl_loader_add(&loader, &row, restore->why);
@@ -201,8 +199,13 @@ static int put_items(struct restore *restore)
     return rc;
 }
 
-/* 1: an index is still being backfilled. Adds the entries of all indexes to `*entry_count`. */
-static int is_backfilling(struct restore *restore, uint64_t *entry_count)
+struct backfills {
+    uint64_t entry_count, read_count; /* of all indexes */
+    bool is_sorting;
+};
+
+/* 1: an index is still being backfilled. */
+static int is_backfilling(struct restore *restore, struct backfills *out)
 {
     cJSON *description = NULL;
     int rc = describe(restore, restore->staging, &description);
@@ -211,7 +214,10 @@ static int is_backfilling(struct restore *restore, uint64_t *entry_count)
          index = index->next) {
         uint64_t count;
 
-        *entry_count += pl_manifest_count(index, "items", &count) ? count : 0;
+        out->entry_count += pl_manifest_count(index, "items", &count) ? count : 0;
+        if (pl_manifest_count(index, "items_read", &count) || pl_manifest_count(index, "items_done", &count))
+            out->read_count += count;
+        out->is_sorting |= strcmp(pl_json_get_text(index, "phase", ""), "sorting") == 0;
         if (strcmp(pl_json_get_text(index, "state", ""), "duplicates") == 0)
             restore->has_duplicates = true;
         else if (strcmp(pl_json_get_text(index, "state", ""), "active") != 0)
@@ -221,7 +227,7 @@ static int is_backfilling(struct restore *restore, uint64_t *entry_count)
     return rc;
 }
 
-/* A backfill that does not advance, as in a directory at rest, is left to the server. */
+/* A backfill that does not advance is left to the server. */
 static int add_indexes(struct restore *restore)
 {
     struct pl_progress_meter meter = pl_progress_begin("indexed", 0);
@@ -230,17 +236,19 @@ static int add_indexes(struct restore *restore)
     int rc = pl_database_ask(restore->db, &reply, restore->why, "ALTER %s %s", restore->staging,
                              restore->late_indexes);
 
-    while (rc == 0 && restore->db->directory == NULL && pl_progress_now_ms() - advanced_ms < STALLED_MS) {
-        uint64_t count = 0;
+    while (rc == 0 && pl_progress_now_ms() - advanced_ms < STALLED_MS) {
+        struct backfills now = { 0 };
 
-        rc = is_backfilling(restore, &count);
+        rc = is_backfilling(restore, &now);
         if (rc != 1)
             return rc;
-        if (count != last_count)
+        if (now.entry_count + now.read_count != last_count)
             advanced_ms = pl_progress_now_ms();
-        last_count = count;
+        last_count = now.entry_count + now.read_count;
         usleep(POLL_US);
-        rc = pl_progress_show(&meter, count, restore->why);
+        meter.unit = now.is_sorting ? "items" : "index entries";
+        meter.verb = now.is_sorting ? "read for an index" : "stored";
+        rc = pl_progress_show(&meter, now.is_sorting ? now.read_count : now.entry_count, restore->why);
     }
     restore->leaves_backfill = true;
     return rc;
@@ -281,18 +289,6 @@ static int make_table(struct restore *restore, const cJSON *bare, const char *co
     return rc;
 }
 
-static int make_table_again(struct restore *restore, const cJSON *bare, const char *complete)
-{
-    int rc;
-
-    restore->why->text[0] = '\0';
-    pl_backup_reader_close(&restore->reader);
-    rc = pl_backup_reader_open(&restore->reader, restore->transfer->path, restore->why);
-    if (rc == 0)
-        rc = find_table(restore);
-    return rc != 0 ? rc : make_table(restore, bare, complete);
-}
-
 /* The declared types go with the indexes, because they decide whether a backfill takes an item with a null. NULL: no memory. */
 static char *print_index_patch(const cJSON *bare, const char *complete)
 {
@@ -309,13 +305,13 @@ static char *print_index_patch(const cJSON *bare, const char *complete)
     return text;
 }
 
-static int make_table_with_backfill(struct restore *restore, cJSON *bare, const char *complete)
+static int postpone_indexes(struct restore *restore, cJSON *bare, const char *complete)
 {
-    pl_progress_note("starting again, and adding the indexes last so that they can skip items, because %s",
-                     restore->why->text);
+    if (cJSON_GetArraySize(pl_json_get(bare, "indexes")) == 0)
+        return 0;
     restore->late_indexes = print_index_patch(bare, complete);
     cJSON_DeleteItemFromObject(bare, "indexes");
-    return restore->late_indexes == NULL ? PL_ENOMEM : make_table_again(restore, bare, complete);
+    return restore->late_indexes == NULL ? PL_ENOMEM : 0;
 }
 
 static int restore_table(struct restore *restore)
@@ -335,9 +331,9 @@ static int restore_table(struct restore *restore)
     if (cJSON_AddStringToObject(definition, "table", restore->transfer->new_name) != NULL)
         complete = cJSON_PrintUnformatted(definition);
     remove_settings(definition);
-    rc = complete == NULL ? PL_ENOMEM : make_table(restore, definition, complete);
-    if (restore->has_refused_item && cJSON_GetArraySize(pl_json_get(definition, "indexes")) > 0)
-        rc = make_table_with_backfill(restore, definition, complete);
+    rc = complete == NULL ? PL_ENOMEM : postpone_indexes(restore, definition, complete);
+    if (rc == 0)
+        rc = make_table(restore, definition, complete);
     cJSON_free(complete);
     cJSON_free(restore->late_indexes);
     cJSON_Delete(definition);

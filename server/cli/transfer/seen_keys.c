@@ -10,11 +10,6 @@
 enum { BITS_MIN = 10, MEMORY_BYTES_MAX = 32 << 20 };
 enum { FREE = 0, DELETED = 2 }; /* the hash of an item is odd */
 
-struct __attribute__((packed)) pl_seen_key {
-    uint64_t key_hash;
-    uint32_t item_hash;
-};
-
 static size_t bytes_of(unsigned bits)
 {
     return sizeof(struct pl_seen_key) << bits;
@@ -72,36 +67,49 @@ static int grow(struct pl_seen_keys *seen)
     return 0;
 }
 
-static int remember(struct pl_seen_keys *seen, const struct pl_key_schema *keys, struct pl_item item,
-                    uint32_t item_hash)
+int pl_seen_keys_hash(struct pl_seen_keys *seen, const struct pl_key_schema *keys, struct pl_item item,
+                      bool is_delete, struct pl_seen_key *out)
 {
-    struct pl_seen_key *slot;
-    uint64_t key_hash;
     size_t partition_bytes;
 
+    *out = (struct pl_seen_key){ 0 };
     seen->key.len = 0;
     if (pl_key_schema_append(keys, item, &seen->key, &partition_bytes, NULL) != PL_KEY_WHOLE)
         return 0;
-    if (pl_buf_status(&seen->key) != 0 ||
-        (seen->count >= ((size_t)1 << seen->bits) / 4 * 3 && grow(seen) != 0))
+    if (pl_buf_status(&seen->key) != 0)
         return PL_ENOMEM;
-    key_hash = XXH3_64bits_withSeed(seen->key.data, seen->key.len, partition_bytes);
-    slot = slot_of(seen->slots, seen->bits, key_hash);
-    if (slot->item_hash != FREE && slot->item_hash != DELETED && item_hash != DELETED)
-        return slot->item_hash == item_hash ? 0 : PL_EEXISTS;
-    seen->count += slot->item_hash == FREE;
-    *slot = (struct pl_seen_key){ key_hash, item_hash };
+    out->key_hash = XXH3_64bits_withSeed(seen->key.data, seen->key.len, partition_bytes);
+    out->item_hash = is_delete ? DELETED : (uint32_t)XXH3_64bits(item.bytes.data, item.bytes.len) | 1;
     return 0;
 }
 
-int pl_seen_keys_put(struct pl_seen_keys *seen, const struct pl_key_schema *keys, struct pl_item item)
+/* NULL: there is no memory. */
+static struct pl_seen_key *find_slot(struct pl_seen_keys *seen, uint64_t key_hash)
 {
-    return remember(seen, keys, item, (uint32_t)XXH3_64bits(item.bytes.data, item.bytes.len) | 1);
+    if (!seen->has_only_neighbours_left)
+        return seen->count >= ((size_t)1 << seen->bits) / 4 * 3 && grow(seen) != 0
+                   ? NULL
+                   : slot_of(seen->slots, seen->bits, key_hash);
+    if (seen->last.item_hash == FREE || seen->last.key_hash != key_hash)
+        seen->last =
+            seen->slots == NULL ? (struct pl_seen_key){ 0 } : *slot_of(seen->slots, seen->bits, key_hash);
+    return &seen->last;
 }
 
-int pl_seen_keys_delete(struct pl_seen_keys *seen, const struct pl_key_schema *keys, struct pl_item key)
+int pl_seen_keys_add(struct pl_seen_keys *seen, struct pl_seen_key row)
 {
-    return remember(seen, keys, key, DELETED);
+    struct pl_seen_key *slot;
+
+    if (row.item_hash == FREE)
+        return 0;
+    slot = find_slot(seen, row.key_hash);
+    if (slot == NULL)
+        return PL_ENOMEM;
+    if (slot->item_hash != FREE && slot->item_hash != DELETED && row.item_hash != DELETED)
+        return slot->item_hash == row.item_hash ? 0 : PL_EEXISTS;
+    seen->count += slot->item_hash == FREE;
+    *slot = row;
+    return 0;
 }
 
 void pl_seen_keys_deinit(struct pl_seen_keys *seen)

@@ -216,6 +216,24 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
     return rc;
 }
 
+int pl_index_find_item(const struct pl_index_work *work, struct pl_item like, struct pl_item *out)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, work->table->id, work->partition_count };
+    struct pl_buf pk = { 0 }, tail = { 0 };
+    struct pl_place place;
+    int rc = PL_ENOTFOUND;
+
+    if (pl_key_schema_encode(&work->table->keys, like, &pk, &tail, NULL) == PL_KEY_WHOLE)
+        rc = pl_buf_status(&pk) != 0 || pl_buf_status(&tail) != 0
+                 ? PL_ENOMEM
+                 : pl_place_make(&place, &space, pl_buf_view(&pk), pl_buf_view(&tail), work->arena);
+    if (rc == 0)
+        rc = pl_place_get(&place, work->view, out);
+    pl_buf_deinit(&pk);
+    pl_buf_deinit(&tail);
+    return rc;
+}
+
 /* ---- the effects ------------------------------------------------------------------------------------ */
 
 int pl_index_is_queued(const struct pl_index_work *work, const struct pl_index *index,

@@ -95,6 +95,9 @@ struct pl_index_entry {
 int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *index,
                       const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why);
 
+/** The item whose key `like` has, such as that of an entry. PL_ENOTFOUND: there is none, or `like` lacks a part of the key. */
+int pl_index_find_item(const struct pl_index_work *work, struct pl_item like, struct pl_item *out);
+
 /** The message for an update that gives an index's key attribute a value that cannot be a key. Returns PL_EINVALID. */
 int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribute *bad,
                             struct pl_reason *why);

@@ -11,6 +11,7 @@ add_library(pl_engine_maintenance STATIC
   purge.c
   restore.c
   scheduler.c
+  sorted_fill.c
   stopped_fills.c
   tokens.c
   trim.c

@@ -20,6 +20,7 @@ enum {
     STEP_RECORDS = 256,
     STEP_BYTES = 1 << 20,
     STEP_MS = 5,
+    IDLE_STEP_FACTOR = 16,         /* for a sorted fill, while no client writes */
     LAST = PL_STEP_IS_BLOCKED + 1, /* the last partition has been walked */
     STOPS, /* the function has failed for an item, and the backfill must not skip that */
     KEY_BYTES_TOLD = 300,
@@ -30,6 +31,7 @@ void pl_backfill_deinit(struct pl_backfill *job)
     pl_walk_deinit(&job->walk);
     pl_walk_deinit(&job->duplicates.walk);
     pl_collection_count_deinit(&job->counting);
+    pl_sorted_fill_free(job->sorted);
     *job = (struct pl_backfill){ 0 };
 }
 
@@ -95,9 +97,40 @@ static int next_partition(struct pl_backfill *job)
     return pl_walk_is_over(&job->walk) ? LAST : 0;
 }
 
-static int append(const struct pl_backfill *job, struct pl_writer *writer, const struct pl_buf *change)
+static int append(const struct pl_index_work *work, struct pl_writer *writer)
 {
-    return writer->append(writer, (uint16_t)job->walk.partition, pl_buf_view(change), PL_JOURNAL_GROW);
+    return work->change->len == 0
+               ? 0
+               : writer->append(writer, work->partition, pl_buf_view(work->change), PL_JOURNAL_GROW);
+}
+
+/* How much one step may still do. */
+struct budget {
+    const struct pl_clock *clock;
+    uint64_t began_ns;
+    uint32_t records, records_max;
+    size_t size_bytes, bytes_max;
+};
+
+static struct budget begin_budget(const struct pl_writer *writer, uint32_t factor)
+{
+    return (struct budget){ .clock = writer->clock,
+                            .began_ns = pl_clock_monotonic_ns(writer->clock),
+                            .records_max = factor * STEP_RECORDS,
+                            .bytes_max = (size_t)factor * STEP_BYTES };
+}
+
+static bool is_spent(const struct budget *budget)
+{
+    return budget->records >= budget->records_max || budget->size_bytes >= budget->bytes_max ||
+           (budget->records > 0 &&
+            pl_timed_wait_passed(pl_clock_monotonic_ns(budget->clock), budget->began_ns, STEP_MS));
+}
+
+static void spend(struct budget *budget, size_t size_bytes)
+{
+    budget->records++;
+    budget->size_bytes += size_bytes;
 }
 
 /* ---- filling an index ------------------------------------------------------------------------------- */
@@ -220,9 +253,7 @@ static int count_collection(struct pl_backfill *job, const struct pl_index_work 
     struct pl_collection_work collection = collection_work(work);
     int rc = pl_collection_count_step(&job->counting, &collection);
 
-    if (rc == 0 && work->change->len > 0)
-        rc = append(job, writer, work->change);
-    return rc;
+    return rc != 0 ? rc : append(work, writer);
 }
 
 /* The stream shows another region's delete. The tombstone is older than every version, so it deletes nothing elsewhere. */
@@ -291,8 +322,21 @@ static void warn_of_item(struct pl_backfill *job, const struct pl_writer *writer
         pl_log(job->options.logger, PL_LOG_WARN, "an item will not expire", "%s", text.text);
 }
 
+static int collect_entry(struct pl_backfill *job, const struct pl_index_work *work,
+                         const struct pl_index *index, struct pl_bytes key, struct pl_item item)
+{
+    struct pl_index_entry entry;
+    int rc = pl_index_entry_of(work, index, &item, &entry, NULL);
+
+    if (pl_index_cannot_take(rc))
+        return fill_index(job, work, index, item); /* which leaves it out */
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    return pl_sorted_fill_add(job->sorted, key, &entry);
+}
+
 static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct pl_index_work *work,
-                      const struct pl_index *index, struct pl_bytes record)
+                      const struct pl_index *index, struct pl_bytes key, struct pl_bytes record)
 {
     struct pl_record_cursor cursor;
     struct pl_record_entry entry;
@@ -303,10 +347,12 @@ static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct 
         warn_of_item(job, writer, work->table, index, entry.item);
         if (job->fill_id == work->table->versions_id)
             rc = fill_version(work, writer->evaluator, entry.item);
+        else if (job->sorted != NULL)
+            rc = collect_entry(job, work, index, key, entry.item);
         else
             rc = index == NULL ? pl_expiry_fill(work, &entry.item) : fill_index(job, work, index, entry.item);
-        if (rc == 0 && work->change->len > 0)
-            rc = append(job, writer, work->change);
+        if (rc == 0)
+            rc = append(work, writer);
         job->walk.done++;
     }
     return rc;
@@ -340,27 +386,29 @@ static void charge(const struct pl_table *table, struct pl_capacity *capacity, s
     *capacity = (struct pl_capacity){ .indexes = capacity->indexes };
 }
 
+static bool may_walk(const struct pl_backfill *job, const struct pl_index *index,
+                     const struct pl_writer *writer)
+{
+    return job->sorted != NULL ? !pl_sorter_is_full(pl_sorted_fill_sorter(job->sorted))
+                               : may_fill(index, writer);
+}
+
 /* PL_COLLECTION_UNCOUNTED: a collection must be counted before the filling can continue. */
 static int fill_records(struct pl_backfill *job, struct pl_index_work *work, const struct pl_index *index,
-                        struct pl_writer *writer)
+                        struct pl_writer *writer, struct budget budget)
 {
     struct pl_bytes key, record;
-    size_t size_bytes = 0;
-    uint64_t began_ns = pl_clock_monotonic_ns(writer->clock);
-    int rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key, &record), i;
+    int rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key, &record);
 
     if (!pl_writer_owns(writer, job->walk.partition))
         return next_partition(job);
-    for (i = 0; rc == 0 && pl_walk_is_in_partition(&job->walk, key) && i < STEP_RECORDS &&
-                size_bytes < STEP_BYTES && may_fill(index, writer) &&
-                (i == 0 || !pl_timed_wait_passed(pl_clock_monotonic_ns(writer->clock), began_ns, STEP_MS));
-         i++) {
-        struct pl_bytes newest;
+    while (rc == 0 && pl_walk_is_in_partition(&job->walk, key) && !is_spent(&budget) &&
+           may_walk(job, index, writer)) {
+        struct pl_bytes newest = record;
 
         /* A write that is not applied yet may have changed or deleted it. The overlay has the newest image. */
-        rc = pl_write_view_get(writer->view, key, &newest);
-        if (rc == 0)
-            rc = fill_items(job, writer, work, index, newest);
+        if (pl_write_view_overlaid(writer->view, key, &newest) != PL_INFLIGHT_TOMBSTONE)
+            rc = fill_items(job, writer, work, index, key, newest);
         charge(work->table, work->capacity, writer);
         if (rc == STOPS && pl_stopped_fills_add(job->options.stopped, job->fill_id, key) != 0)
             rc = PL_ENOMEM;
@@ -368,18 +416,135 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
             rc = 0;
         if (rc == 0)
             rc = pl_walk_advance(&job->walk, key);
-        size_bytes += record.len > work->change->len ? record.len : work->change->len;
+        spend(&budget, record.len > work->change->len ? record.len : work->change->len);
         pl_arena_reset(work->arena);
         if (rc == 0)
-            rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key,
-                              &record); /* a collection may have used the walk */
+            rc = pl_walk_next(&job->walk, writer->view->snapshot, &key, &record);
     }
     if (rc == PL_ENOTFOUND || (rc == 0 && !pl_walk_is_in_partition(&job->walk, key)))
         return next_partition(job);
-    return rc == 0 && i == 0 ? PL_STEP_IS_BLOCKED : rc;
+    return rc == 0 && budget.records == 0 ? PL_STEP_IS_BLOCKED : rc;
 }
 
-static int backfill(struct pl_backfill *job, const struct pl_table *table, struct pl_writer *writer)
+/* ---- sorted portions -------------------------------------------------------------------------------- */
+
+static bool is_storing(const struct pl_backfill *job)
+{
+    return job->sorted != NULL &&
+           (pl_walk_is_over(&job->walk) || pl_sorter_is_full(pl_sorted_fill_sorter(job->sorted)));
+}
+
+static void end_portion(struct pl_backfill *job)
+{
+    pl_sorted_fill_free(job->sorted);
+    job->sorted = NULL;
+}
+
+/* The walk has passed items whose entries are now lost. So it begins again, in a cluster at the bookmark. */
+static void abandon_portion(struct pl_backfill *job)
+{
+    struct pl_keyspace space = job->walk.space;
+
+    end_portion(job);
+    pl_walk_deinit(&job->walk);
+    job->walk.space = space;
+    job->failed = job->failed_before = 0;
+}
+
+void pl_backfill_make_room(struct pl_backfill *job)
+{
+    if (job->sorted != NULL && pl_sorter_crowds_disk(pl_sorted_fill_sorter(job->sorted)))
+        abandon_portion(job);
+}
+
+static int store_entry(struct pl_backfill *job, struct pl_index_work *work, const struct pl_index *index,
+                       struct pl_writer *writer, const struct pl_sorted_item *sorted)
+{
+    int rc;
+
+    pl_buf_clear(work->change);
+    if (sorted->is_deleted || !pl_writer_owns(writer, sorted->partition))
+        return 0;
+    work->partition = sorted->partition;
+    rc = fill_index(job, work, index, sorted->item);
+    if (rc == 0)
+        rc = append(work, writer);
+    charge(work->table, work->capacity, writer);
+    return rc;
+}
+
+/* An entry that cannot be stored now stays the first. */
+static int store_portion(struct pl_backfill *job, struct pl_index_work *work, const struct pl_index *index,
+                         struct pl_writer *writer, struct budget budget)
+{
+    while (!is_spent(&budget) && may_fill(index, writer)) {
+        struct pl_sorted_item sorted;
+        int rc = pl_sorted_fill_peek(job->sorted, work, &sorted);
+
+        if (rc < 0) {
+            abandon_portion(job);
+            return rc;
+        }
+        if (rc == 0) {
+            end_portion(job);
+            return pl_walk_is_over(&job->walk) ? LAST : 0;
+        }
+        rc = store_entry(job, work, index, writer, &sorted);
+        if (rc != 0)
+            return rc;
+        pl_sorted_fill_pass(job->sorted);
+        spend(&budget, work->change->len);
+        pl_arena_reset(work->arena);
+    }
+    return budget.records == 0 ? PL_STEP_IS_BLOCKED : 0;
+}
+
+static int fill_sorted(struct pl_backfill *job, struct pl_index_work *work, const struct pl_index *index,
+                       struct pl_writer *writer, struct budget budget)
+{
+    int rc;
+
+    if (is_storing(job))
+        return store_portion(job, work, index, writer, budget);
+    if (job->sorted == NULL) {
+        job->sorted = pl_sorted_fill_new(&job->options.sorting, work->table->id, writer->shares_catalog);
+        job->done_before_portion = job->walk.done;
+    }
+    rc = job->sorted == NULL ? PL_ENOMEM : fill_records(job, work, index, writer, budget);
+    if (rc == PL_ENOMEM)
+        abandon_portion(job);
+    return rc == LAST ? 0 : rc;
+}
+
+void pl_backfill_note(struct pl_backfill *job, const struct pl_write_view *view,
+                      const struct pl_effect *effect)
+{
+    struct pl_collection_work work = { .view = view, .partition_count = job->walk.space.partition_count };
+
+    if (job->sorted != NULL)
+        pl_sorted_fill_note(job->sorted, effect->key);
+    else
+        pl_collection_count_note(&job->counting, &work, effect->key, effect->value,
+                                 effect->kind == PL_EFFECT_DELETE);
+}
+
+struct pl_fill_progress pl_backfill_progress(const struct pl_backfill *job)
+{
+    struct pl_fill_progress progress = { PL_FILL_WALKING, job->walk.done, job->walk.done };
+
+    if (job->sorted == NULL)
+        return progress;
+    progress.phase = is_storing(job) ? PL_FILL_STORING : PL_FILL_SORTING;
+    progress.items_done =
+        job->done_before_portion + (uint64_t)(pl_sorted_fill_progress(job->sorted) *
+                                              (double)(job->walk.done - job->done_before_portion));
+    return progress;
+}
+
+/* ---- one step of any backfill ----------------------------------------------------------------------- */
+
+static int backfill(struct pl_backfill *job, const struct pl_table *table, struct pl_writer *writer,
+                    bool is_busy)
 {
     struct pl_arena arena = { 0 };
     struct pl_buf change = { 0 }, scratch = { 0 };
@@ -403,8 +568,12 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
 
     if (writer->script != NULL)
         work.script = pl_script_table(writer->script, table->name);
-    rc =
-        job->counting.active ? count_collection(job, &work, writer) : fill_records(job, &work, index, writer);
+    if (job->sorted != NULL || (index != NULL && pl_sorted_fill_suits(index)))
+        rc = fill_sorted(job, &work, index, writer, begin_budget(writer, is_busy ? 1 : IDLE_STEP_FACTOR));
+    else if (job->counting.active)
+        rc = count_collection(job, &work, writer);
+    else
+        rc = fill_records(job, &work, index, writer, begin_budget(writer, 1));
     if (rc == LAST && index != NULL)
         tell_left_out(job, table, index);
     pl_arena_deinit(&arena);
@@ -433,24 +602,26 @@ static int move_bookmark(const struct pl_backfill *job, struct pl_writer *writer
 
 /* The last bookmark may stay when the work is over, because ids are never used again. */
 static int backfill_from_bookmark(struct pl_backfill *job, const struct pl_table *table,
-                                  struct pl_writer *writer)
+                                  struct pl_writer *writer, bool is_busy)
 {
-    int rc = job->walk.done == 0 ? pl_bookmark_resume(job->fill_id, &job->walk, writer->view) : 0;
-    uint64_t done_before = job->walk.done;
+    bool has_portion = job->sorted != NULL;
+    int rc =
+        job->walk.done == 0 && !has_portion ? pl_bookmark_resume(job->fill_id, &job->walk, writer->view) : 0;
+    uint64_t done_before = has_portion ? job->done_before_portion : job->walk.done;
 
     if (rc == 0)
-        rc = backfill(job, table, writer);
-    return rc == 0 && job->walk.done > done_before ? move_bookmark(job, writer) : rc;
+        rc = backfill(job, table, writer, is_busy);
+    return rc == 0 && job->walk.done > done_before && job->sorted == NULL ? move_bookmark(job, writer) : rc;
 }
 
 /* ---- steps -------------------------------------------------------------------------------------------- */
 
-static int fill(struct pl_backfill *job, struct pl_writer *writer)
+static int fill(struct pl_backfill *job, struct pl_writer *writer, bool is_busy)
 {
     const struct pl_table *table = pl_tables_find_stored(writer->catalog->tables, job->walk.space.id);
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);
 
-    if (pl_walk_is_over(&job->walk))
+    if (pl_walk_is_over(&job->walk) && job->sorted == NULL)
         return PL_STEP_FINISHES; /* an earlier step could not change the catalog */
     if (table != NULL && table->origin.fill_id == job->fill_id)
         return pl_restore_step(&job->walk, table, writer);
@@ -465,8 +636,8 @@ static int fill(struct pl_backfill *job, struct pl_writer *writer)
     }
     if (job->must_stop)
         return STOPS;
-    return job->options.keeps_bookmark ? backfill_from_bookmark(job, table, writer)
-                                       : backfill(job, table, writer);
+    return job->options.keeps_bookmark ? backfill_from_bookmark(job, table, writer, is_busy)
+                                       : backfill(job, table, writer, is_busy);
 }
 
 static int activate(const struct pl_backfill *job, struct pl_writer *writer)
@@ -505,12 +676,12 @@ static int stop(struct pl_backfill *job, struct pl_writer *writer)
     return rc == 0 && writer->copies_catalog ? PL_STEP_IS_BLOCKED : rc;
 }
 
-int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
+int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer, bool is_busy)
 {
-    int rc = fill(job, writer);
+    int rc = fill(job, writer, is_busy);
 
     /* The position may have passed an item that was not handled, so this partition is walked again. */
-    if (rc < 0) {
+    if (rc < 0 && !is_storing(job)) {
         pl_walk_restart_partition(&job->walk);
         job->failed = job->failed_before;
         pl_left_out_shorten(job->options.left_out, job->index_id, job->failed);

@@ -162,8 +162,8 @@ static int walk_partition(struct step *s)
     rc = pl_walk_advance(&s->walk, s->cursor.last_key);
     if (rc == 0 && s->cursor.last_key.len == 0)
         rc = check_locks(s);
-    while (rc == 0 && !is_spent(s)) {
-        rc = pl_walk_seek(&s->walk, s->writer->view->snapshot, &key, &record);
+    for (bool is_first = true; rc == 0 && !is_spent(s); is_first = false) {
+        rc = (is_first ? pl_walk_seek : pl_walk_next)(&s->walk, s->writer->view->snapshot, &key, &record);
         if (rc == PL_ENOTFOUND || (rc == 0 && !pl_walk_is_in_partition(&s->walk, key)))
             return store_without_item(s, true, "");
         if (rc == 0)

@@ -42,6 +42,7 @@ struct pl_maintenance {
     struct pl_walk cleanup;
     bool is_pending; /* the catalog may ask for background work */
     struct pl_finished finished;
+    uint64_t finished_fills; /* as in the stats */
     struct pl_stopped_fills stopped;
     bool has_finished;         /* all that the catalog asks for */
     uint64_t background_batch; /* the next step waits until this batch is applied */
@@ -97,6 +98,12 @@ static void end_background_work(struct pl_maintenance *m)
     m->background = PL_BACKGROUND_IDLE;
 }
 
+static void forget_finished(struct pl_maintenance *m)
+{
+    pl_finished_deinit(&m->finished);
+    m->finished_fills = 0;
+}
+
 void pl_maintenance_free(struct pl_maintenance *m)
 {
     if (m == NULL)
@@ -106,6 +113,16 @@ void pl_maintenance_free(struct pl_maintenance *m)
     pl_stopped_fills_deinit(&m->stopped);
     pl_expiry_cursors_deinit(&m->reaper.cursors);
     free(m);
+}
+
+static void note_load(struct pl_maintenance *m, bool has_clients, uint64_t now_ns)
+{
+    if (has_clients) {
+        m->is_busy = true;
+        m->busy_ns = now_ns;
+    } else if (m->is_busy && pl_timed_wait_passed(now_ns, m->busy_ns, BUSY_MS)) {
+        m->is_busy = false;
+    }
 }
 
 /* ---- background work ---------------------------------------------------------------------------------- */
@@ -122,7 +139,7 @@ static bool choose_background_work(struct pl_maintenance *m, const struct pl_wri
         return false;
     if (!writer->shares_catalog ||
         pl_finished_count_missing(&(struct pl_finished){ 0 }, writer->catalog) == 0)
-        pl_finished_deinit(&m->finished);
+        forget_finished(m);
     if (!conditions->is_full && pl_backfill_begin(&m->backfill, &m->options.backfill, &m->finished, writer)) {
         m->background = PL_BACKGROUND_FILLING;
     } else if (pl_cleanup_begin(&m->cleanup, &m->finished, writer)) {
@@ -157,6 +174,8 @@ static int note_finished(struct pl_maintenance *m)
     int rc =
         pl_finished_add(&m->finished, is_backfill ? m->backfill.fill_id : m->cleanup.space.id, is_backfill);
 
+    if (rc == 0 && is_backfill)
+        m->finished_fills |= UINT64_C(1) << m->backfill.fill_id % 64;
     return rc != 0 ? rc : PL_STEP_FINISHES;
 }
 
@@ -169,9 +188,10 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
         !choose_background_work(m, writer, conditions) ||
         (m->background == PL_BACKGROUND_FILLING && conditions->has_undelivered))
         return false;
+    note_load(m, conditions->has_clients, pl_clock_monotonic_ns(writer->clock));
     rc = writer->renew_view(writer);
     if (rc == 0)
-        rc = m->background == PL_BACKGROUND_FILLING ? pl_backfill_step(&m->backfill, writer)
+        rc = m->background == PL_BACKGROUND_FILLING ? pl_backfill_step(&m->backfill, writer, m->is_busy)
                                                     : pl_cleanup_step(&m->cleanup, writer);
     if (writer->last_batch != 0)
         m->background_batch = writer->last_batch;
@@ -196,6 +216,7 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
 
 void pl_maintenance_tick(struct pl_maintenance *m, uint64_t now_ns)
 {
+    pl_backfill_make_room(&m->backfill);
     if (m->failed_ns == 0 || !pl_timed_wait_passed(now_ns, m->failed_ns, RETRY_MS))
         return;
     m->failed_ns = 0;
@@ -287,16 +308,6 @@ bool pl_maintenance_expire_until(struct pl_maintenance *m, int64_t wall_ms, uint
 void pl_maintenance_forget_expiry_round(struct pl_maintenance *m)
 {
     m->reaper.now_ms = 0;
-}
-
-static void note_load(struct pl_maintenance *m, bool has_clients, uint64_t now_ns)
-{
-    if (has_clients) {
-        m->is_busy = true;
-        m->busy_ns = now_ns;
-    } else if (m->is_busy && pl_timed_wait_passed(now_ns, m->busy_ns, BUSY_MS)) {
-        m->is_busy = false;
-    }
 }
 
 static bool step_timed_work(struct pl_maintenance *m, struct pl_writer *writer,
@@ -427,7 +438,7 @@ void pl_maintenance_reset(struct pl_maintenance *m)
 {
     end_background_work(m);
     pl_expiry_cursors_reset(&m->reaper.cursors);
-    pl_finished_deinit(&m->finished);
+    forget_finished(m);
     pl_stopped_fills_deinit(&m->stopped);
     m->has_finished = false;
     m->tokens = (struct pl_token_sweeper){ 0 };
@@ -436,9 +447,9 @@ void pl_maintenance_reset(struct pl_maintenance *m)
     m->migrations = MIGRATIONS_UNKNOWN;
 }
 
-struct pl_collection_count *pl_maintenance_counting(struct pl_maintenance *m)
+struct pl_backfill *pl_maintenance_listener(struct pl_maintenance *m)
 {
-    return m->backfill.counting.active ? &m->backfill.counting : NULL;
+    return pl_backfill_listens(&m->backfill) ? &m->backfill : NULL;
 }
 
 void pl_maintenance_note_stop(struct pl_maintenance *m, uint32_t fill_id, uint64_t now_ns)
@@ -473,6 +484,8 @@ struct pl_maintenance_stats pl_maintenance_stats(const struct pl_maintenance *m)
         struct pl_maintenance_stats){ .background = m->background,
                                       .background_id = is_filling ? m->backfill.fill_id : m->cleanup.space.id,
                                       .background_done = is_filling ? m->backfill.walk.done : m->cleanup.done,
+                                      .fill = pl_backfill_progress(&m->backfill),
+                                      .finished_fills = m->finished_fills,
                                       .expired = m->reaper.expired,
                                       .expiry_lag_ms = m->reaper.last_lag_ms };
 }

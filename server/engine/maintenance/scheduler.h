@@ -47,7 +47,10 @@ struct pl_maintenance_stats {
     enum pl_background_work background;
     uint32_t background_id;   /* of the index or expiries being filled, or of the keyspace being deleted */
     uint64_t background_done; /* items or records so far */
-    uint64_t expired;         /* items deleted since the start */
+    struct pl_fill_progress fill;
+    uint64_t
+        finished_fills; /* a bit for the id, modulo 64, of each backfill that only other groups have yet to finish */
+    uint64_t expired; /* items deleted since the start */
     uint64_t
         expiry_lag_ms; /* how long the oldest expired item had been due in the last round; 0: there was none */
 };
@@ -92,8 +95,8 @@ bool pl_maintenance_is_stopped(const struct pl_maintenance *m);
  * partitions. */
 void pl_maintenance_reset(struct pl_maintenance *m);
 
-/** The collection that a backfill is counting, which must hear of each appended effect. Usually NULL. */
-struct pl_collection_count *pl_maintenance_counting(struct pl_maintenance *m);
+/** The backfill that must hear of each appended effect (pl_backfill_note()). Usually NULL. */
+struct pl_backfill *pl_maintenance_listener(struct pl_maintenance *m);
 
 /** See pl_stopped_fills_note_report(). */
 void pl_maintenance_note_stop(struct pl_maintenance *m, uint32_t fill_id, uint64_t now_ns);

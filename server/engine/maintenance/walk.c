@@ -10,17 +10,26 @@ void pl_walk_deinit(struct pl_walk *walk)
 int pl_walk_seek(const struct pl_walk *walk, struct pl_snapshot *snapshot, struct pl_bytes *key,
                  struct pl_bytes *record)
 {
+    struct pl_bytes from = pl_buf_view(&walk->last_key);
     struct pl_key start;
     int rc;
 
-    if (walk->last_key.len == 0) {
+    if (from.len == 0) {
         pl_key_partition_start(&start, &walk->space, (uint16_t)walk->partition, 0);
-        return pl_snapshot_seek_in(snapshot, pl_key_view(&start), PL_KEY_SPACE_BYTES, key, record);
+        from = pl_key_view(&start);
     }
-    rc = pl_snapshot_seek_in(snapshot, pl_buf_view(&walk->last_key), PL_KEY_SPACE_BYTES, key, record);
-    if (rc == 0 && pl_bytes_equal(*key, pl_buf_view(&walk->last_key)))
-        rc = pl_snapshot_next(snapshot, key, record);
-    return rc;
+    rc = pl_snapshot_seek_in(snapshot, from, PL_KEY_SPACE_BYTES, key, record);
+    if (rc != 0)
+        return rc;
+    pl_snapshot_begin_long_walk(snapshot, walk);
+    return pl_bytes_equal(*key, pl_buf_view(&walk->last_key)) ? pl_snapshot_next(snapshot, key, record) : 0;
+}
+
+int pl_walk_next(const struct pl_walk *walk, struct pl_snapshot *snapshot, struct pl_bytes *key,
+                 struct pl_bytes *record)
+{
+    return pl_snapshot_has_long_walk(snapshot, walk) ? pl_snapshot_next(snapshot, key, record)
+                                                     : pl_walk_seek(walk, snapshot, key, record);
 }
 
 bool pl_walk_is_in_partition(const struct pl_walk *walk, struct pl_bytes key)

@@ -23,6 +23,10 @@ void pl_walk_deinit(struct pl_walk *walk);
 int pl_walk_seek(const struct pl_walk *walk, struct pl_snapshot *snapshot, struct pl_bytes *key,
                  struct pl_bytes *record);
 
+/** The same, faster, if the position has been moved to the record that was found last. */
+int pl_walk_next(const struct pl_walk *walk, struct pl_snapshot *snapshot, struct pl_bytes *key,
+                 struct pl_bytes *record);
+
 bool pl_walk_is_in_partition(const struct pl_walk *walk, struct pl_bytes key);
 
 /** Move the position to `key`, which is copied. PL_ENOMEM. */

@@ -33,6 +33,7 @@ add_library(pl_engine_shard STATIC
   commit.c
   commit_pause.c
   confirmation.c
+  direct_fill.c
   dispatch.c
   features.c
   fill_waits.c

@@ -671,6 +671,7 @@ static int checkpoint_at(struct pl_shard *shard, uint64_t position, struct pl_re
 
 int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
 {
+    uint64_t position;
     int rc;
 
     if (shard->checkpointer->may_be_listed)
@@ -686,9 +687,12 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
     if (rc != 0)
         return rc;
     pl_state_drop_frozen(shard->state);
-    rc = checkpoint_at(
-        shard, shard->member ? pl_shard_applied(shard)->position : pl_journal_end(shard->files.journal), why);
-    if (rc == 0)
-        unmark_directory(shard);
-    return rc;
+    position = shard->member ? pl_shard_applied(shard)->position : pl_journal_end(shard->files.journal);
+    rc = checkpoint_at(shard, position, why);
+    if (rc != 0)
+        return rc;
+    shard->checkpointer->position = position;
+    shard->checkpointer->changes = pl_shard_applied(shard)->changes;
+    unmark_directory(shard);
+    return 0;
 }

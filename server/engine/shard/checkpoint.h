@@ -34,7 +34,7 @@ void pl_shard_begin_urgent_checkpoint(struct pl_shard *shard);
 /** Call this after each sync: a checkpoint ends when its record is durable. */
 void pl_shard_finish_checkpoint(struct pl_shard *shard);
 
-/** Take a checkpoint on this thread, if it can and must be done. The shard must be idle, and is closed next. */
+/** Take a checkpoint on this thread, if it can and must be done. The shard must be idle, and gets no further turn. */
 int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why);
 
 bool pl_shard_is_checkpointing(const struct pl_shard *shard);

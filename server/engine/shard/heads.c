@@ -3,7 +3,13 @@
 
 #include "model/key.h"
 
-enum { KEY_BYTES = 2 + 1 + 4, HEAD_BYTES = 24, COUNT_BYTES = 16, COPY_BYTES = 9, FLUSH_MARK = 'f' };
+enum {
+    KEY_BYTES = 2 + 1 + 4,
+    HEAD_BYTES = PL_HEAD_BYTES,
+    COUNT_BYTES = 16,
+    COPY_BYTES = 9,
+    FLUSH_MARK = 'f'
+};
 
 int pl_head_replay(struct pl_head *head, const struct pl_journal_record *record, struct pl_reason *why)
 {
@@ -301,14 +307,21 @@ static uint64_t floor_after_restore(struct pl_bytes head, int64_t now_ms)
     return by_clock > last ? by_clock : last + (UINT64_C(1) << 40);
 }
 
-int pl_heads_put_restored(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value, int64_t now_ms)
+struct pl_bytes pl_heads_restored_value(struct pl_bytes key, struct pl_bytes value, int64_t now_ms,
+                                        uint8_t room[PL_HEAD_BYTES])
 {
-    uint8_t head[HEAD_BYTES];
-
     if (key.len != KEY_BYTES || key.data[2] != PL_KIND_HEAD || pl_get_be32(key.data + 3) != 0 ||
         value.len != HEAD_BYTES)
-        return pl_txn_put(txn, key, value);
-    memcpy(head, value.data, sizeof head);
-    pl_put_le64(head + 8, floor_after_restore(value, now_ms) + 1);
-    return pl_txn_put(txn, key, pl_bytes(head, sizeof head));
+        return value;
+    memcpy(room, value.data, HEAD_BYTES);
+    pl_put_le64(room + 8, floor_after_restore(value, now_ms) + 1);
+    return pl_bytes(room, HEAD_BYTES);
+}
+
+int pl_heads_count_restored(struct pl_bytes key, struct pl_bytes value, struct pl_counters *counters)
+{
+    if (key.len != KEY_BYTES || key.data[2] != PL_KIND_HEAD || pl_get_be32(key.data + 3) == 0)
+        return 0;
+    return load_count(&(struct pl_heads){ .counters = counters }, pl_get_be16(key.data),
+                      pl_get_be32(key.data + 3), value);
 }

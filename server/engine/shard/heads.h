@@ -62,11 +62,18 @@ int pl_heads_pack(const struct pl_heads *heads, struct pl_buf *out);
 /** Take those of another node in place of one's own. After a failure they are of no use until this succeeds. PL_ECORRUPT. */
 int pl_heads_unpack(const struct pl_heads *heads, struct pl_bytes records);
 
+/* ---- for a restore ---- */
+
+enum { PL_HEAD_BYTES = 24 };
+
 /**
- * Put a record of a backup into a new store. A partition's sequence floor is raised beyond any number that the
- * original database can have used until `now_ms`. So a position from after the backup skips no new record.
- * Fails as pl_txn_put().
+ * The value to restore for a record of a backup, which may be a view of `room`. A partition's sequence floor is raised beyond any
+ * number that the original database can have used until `now_ms`. So a position from after the backup skips no new record.
  */
-int pl_heads_put_restored(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value, int64_t now_ms);
+struct pl_bytes pl_heads_restored_value(struct pl_bytes key, struct pl_bytes value, int64_t now_ms,
+                                        uint8_t room[PL_HEAD_BYTES]);
+
+/** Add the record to `counters`, if it is one of theirs. PL_ECORRUPT, PL_ENOMEM. */
+int pl_heads_count_restored(struct pl_bytes key, struct pl_bytes value, struct pl_counters *counters);
 
 #endif

@@ -113,6 +113,9 @@ void pl_shard_drop_view(struct pl_shard *shard);
 /** Raise the clock of histories to all that is applied. Call it before the first write as a leader. PL_ENOMEM, PL_EIO. */
 int pl_shard_load_history_clock(struct pl_shard *shard);
 
+/** For a sorter whose file lies in the data directory. */
+struct pl_sorter_options pl_shard_sorting(const struct pl_shard *shard);
+
 /** The state of the partitions that is written with a checkpoint. */
 struct pl_heads pl_shard_heads(struct pl_shard *shard);
 

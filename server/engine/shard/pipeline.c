@@ -185,19 +185,10 @@ void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *o
         pl_shard_finish(shard, op);
 }
 
-static void note_for_count(struct pl_shard *shard, struct pl_collection_count *count,
-                           const struct pl_effect *effect)
-{
-    struct pl_collection_work work = { .view = &shard->evaluator.view,
-                                       .partition_count = shard->partition_count };
-
-    pl_collection_count_note(count, &work, effect->key, effect->value, effect->kind == PL_EFFECT_DELETE);
-}
-
 /* Every change of a leader passes here, whatever has made it. */
 static int show_in_overlay(struct pl_shard *shard, struct pl_bytes change)
 {
-    struct pl_collection_count *count = pl_maintenance_counting(shard->maintenance);
+    struct pl_backfill *backfill = pl_maintenance_listener(shard->maintenance);
     struct pl_effect effect;
     int rc;
 
@@ -205,8 +196,8 @@ static int show_in_overlay(struct pl_shard *shard, struct pl_bytes change)
         /* Evaluating a write never reads stream records. */
         if (effect.kind == PL_EFFECT_COUNT || pl_sequence_is_in(effect.key))
             continue;
-        if (count != NULL)
-            note_for_count(shard, count, &effect);
+        if (backfill != NULL)
+            pl_backfill_note(backfill, &shard->evaluator.view, &effect);
         if (effect.kind == PL_EFFECT_PUT)
             pl_fronts_note_put(&shard->pipeline->fronts, effect.key);
         if (effect.key.len == PL_KEY_BYTES_MAX && effect.kind == PL_EFFECT_PUT)

@@ -75,6 +75,20 @@ struct pl_heads pl_shard_heads(struct pl_shard *shard)
                               .counters = shard->counters };
 }
 
+/* A run is sorted within one step, so it is small. The file gives way long before puts would stop for lack of space. */
+struct pl_sorter_options pl_shard_sorting(const struct pl_shard *shard)
+{
+    enum { RUN_BYTES = 2 << 20, RESERVE_BYTES = 512 << 20 };
+    struct pl_sorter_options options = shard->options.sorting;
+
+    options.folder = pl_datadir_path(shard->options.dir);
+    if (options.memory_bytes == 0)
+        options.memory_bytes = RUN_BYTES;
+    if (options.reserve_bytes == 0)
+        options.reserve_bytes = RESERVE_BYTES;
+    return options;
+}
+
 /* ---- opening ---------------------------------------------------------------------------------------- */
 
 static int open_group(struct pl_shard *shard)
@@ -99,6 +113,7 @@ static struct pl_maintenance *new_maintenance(struct pl_shard *shard)
         .stream_retention_ms = (uint32_t)settings->stream_retention_ms,
         .backfill = { .left_out = shard->left_out,
                       .logger = shard->options.logger,
+                      .sorting = pl_shard_sorting(shard),
                       .keeps_bookmark = shard->member },
         .holds_migrations = settings->is_held,
         .purge_period_ms = shard->options.purge_period_ms != 0 ? shard->options.purge_period_ms : 60000,

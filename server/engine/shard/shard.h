@@ -77,6 +77,7 @@ struct pl_shard_options {
     uint32_t number; /* in a ring, its group's id */
     struct pl_recovery_options recovery;
     struct pl_engine_settings settings; /* zeroes: the defaults */
+    struct pl_sorter_options sorting;   /* of backfills; zeroes: the defaults. `folder` is not read */
     uint32_t checkpoint_interval_ms;    /* 0: 5000 */
     uint64_t checkpoint_journal_bytes;  /* 0: it follows the size of the store (memory.h) */
     atomic_uint *shard_count; /* of the open shards that share `settings.memory_bytes`; NULL: it is alone */
@@ -96,7 +97,7 @@ struct pl_shard_options {
     struct pl_members founders;   /* when it begins a log; none: this node alone */
     bool joins;              /* a new directory begins no log, but waits for a copy of its cluster's state */
     uint64_t keep_log_bytes; /* of the journal, for members that lag; 0: 256 MiB */
-    uint64_t copy_bytes_per_second;         /* that this node takes; 0: 64 MiB */
+    uint64_t copy_bytes_per_second;         /* that this node takes; 0: 64 MiB, but any from an idle source */
     uint32_t copy_page_bytes;               /* see base/pace.h; 0: 1 MiB, and half of that in a move */
     const struct pl_routing_table *routing; /* of a ring; outlives the shard */
     uint64_t run;                           /* differs with each start of the node: see receipts.h */

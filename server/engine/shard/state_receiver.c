@@ -157,7 +157,8 @@ static bool wants_page(const struct pl_shard *shard)
 uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)
 {
     struct pl_state_receiver *receiver = shard->receiver;
-    struct pl_state_transfer_request ask = { .kind = PL_STATE_TRANSFER_HEADS };
+    struct pl_state_transfer_request ask = { .kind = PL_STATE_TRANSFER_HEADS,
+                                             .asks_if_idle = shard->options.copy_bytes_per_second == 0 };
     uint64_t now = pl_shard_now_ns(shard);
     uint16_t from;
 
@@ -279,7 +280,7 @@ int pl_shard_take_copy(struct pl_shard *shard, uint16_t from, struct pl_bytes by
                              answer.partition_count, shard->partition_count);
     if (is_awaited(shard, from, &answer) && pl_pace_is_waiting(&shard->receiver->pace)) {
         pl_pace_answer(&shard->receiver->pace, pl_shard_now_ns(shard), bytes.len);
-        pl_pace_spend(&shard->receiver->pace, pl_shard_now_ns(shard), bytes.len);
+        pl_pace_spend(&shard->receiver->pace, pl_shard_now_ns(shard), answer.is_idle ? 0 : bytes.len);
     }
     rc =
         answer.kind == PL_STATE_TRANSFER_HEADS ? take_heads(shard, from, &answer) : take_page(shard, &answer);

@@ -1,5 +1,8 @@
 add_library(pl_engine_verify STATIC
+  passing_check.c
   verify.c
+  verify_counts.c
+  verify_sums.c
   verify_claims.c
   verify_groups.c
   verify_history.c
@@ -8,4 +11,4 @@ add_library(pl_engine_verify STATIC
   verify_trigger.c
   verify_unique.c
   verify_versions.c)
-target_link_libraries(pl_engine_verify PUBLIC pl_engine_execute)
+target_link_libraries(pl_engine_verify PUBLIC pl_engine_catalog)

@@ -14,38 +14,6 @@
 
 enum { SENTENCES_MAX = 100 };
 
-static int copy_one(void *state, const struct pl_count *count)
-{
-    return pl_counters_add(state, count->partition, count->id, count->items, count->size_bytes);
-}
-
-int pl_counters_copy(struct pl_counters *counters, struct pl_counters **out)
-{
-    struct pl_counters *copy;
-    int rc = pl_counters_new(&copy);
-
-    if (rc != 0)
-        return rc;
-    rc = pl_counters_each(counters, copy_one, copy);
-    if (rc != 0) {
-        pl_counters_free(copy);
-        return rc;
-    }
-    *out = copy;
-    return 0;
-}
-
-bool pl_verify_owns(const struct pl_verify *verify, uint32_t partition)
-{
-    return verify->ownership == NULL || pl_ownership_epoch(verify->ownership, partition) != 0;
-}
-
-struct pl_count pl_verify_counted(const struct pl_verify *verify, uint32_t id)
-{
-    return verify->ownership == NULL ? pl_counters_total(verify->counters, id)
-                                     : pl_ownership_count(verify->ownership, verify->counters, id);
-}
-
 void pl_verify_fault(struct pl_verify *verify, const char *format, ...)
 {
     struct pl_reason said;
@@ -67,8 +35,10 @@ struct walk {
     struct pl_index_work *work;
     struct pl_keyspace space;
     uint64_t count, size_bytes;
-    bool has_all_entries; /* of the global indexes, and all their items */
-    uint32_t *sums;       /* by index and partition; NULL: none are made. See pl_verify_write_sums() */
+    bool has_all_entries;        /* of the global indexes, and all their items */
+    struct pl_index_sums **sums; /* by the table's indexes; NULL for one that is not compared by sums */
+    size_t balance_count;        /* of those in `verify->balances`, how many belong to earlier indexes */
+    bool needs_lookups;          /* the sums of one of the table's indexes differ */
 };
 
 static bool has_no_function(const struct pl_index *index)
@@ -76,36 +46,10 @@ static bool has_no_function(const struct pl_index *index)
     return index->projection != PL_PROJECT_FUNCTION;
 }
 
-/* ---- global indexes across groups ------------------------------------------------------------------- */
-
 /* NULL if the index is not compared by sums. */
-static uint32_t *sums_of(const struct walk *walk, const struct pl_index *index)
+static struct pl_index_sums *sums_of(const struct walk *walk, const struct pl_index *index)
 {
-    if (walk->sums == NULL || !index->global || index->state != PL_INDEX_ACTIVE)
-        return NULL;
-    return walk->sums + (size_t)(index - walk->table->indexes) * walk->verify->partition_count;
-}
-
-/* Of a function's entry, the item's group knows only the place. */
-static uint32_t hash_entry(const struct pl_index *index, struct pl_place place, struct pl_item entry)
-{
-    return (uint32_t)(pl_key_hash(place.key) +
-                      3 * pl_key_hash(has_no_function(index) ? entry.bytes : place.full));
-}
-
-static void add_to_sums(struct walk *walk, const struct pl_index *index, const struct pl_index_entry *entry)
-{
-    sums_of(walk, index)[pl_get_be16(entry->place.key.data)] += hash_entry(index, entry->place, entry->item);
-}
-
-static int subtract_found(struct walk *walk, struct pl_bytes key, const struct pl_record_entry *entry)
-{
-    uint32_t *sums = sums_of(walk, walk->index);
-
-    if (sums != NULL)
-        sums[pl_get_be16(key.data)] -=
-            hash_entry(walk->index, (struct pl_place){ key, entry->full_key }, entry->item);
-    return 0;
+    return walk->sums == NULL ? NULL : walk->sums[index - walk->table->indexes];
 }
 
 /* ---- an item ---------------------------------------------------------------------------------------- */
@@ -116,9 +60,9 @@ static void index_fault(struct walk *walk, const struct pl_index *index, const c
                     (int)index->name.len, index->name.data, text);
 }
 
-static bool has_entries_here(const struct walk *walk, const struct pl_index *index)
+static bool uses_lookups(const struct walk *walk, const struct pl_index *index)
 {
-    return walk->has_all_entries || !index->global;
+    return !index->global || (walk->has_all_entries && sums_of(walk, index) == NULL);
 }
 
 /* An entry of a function has no bytes to compare. One in a list has a `hash` of them, which is otherwise NULL. */
@@ -128,8 +72,8 @@ static int check_entry(struct walk *walk, const struct pl_index *index, const st
     struct pl_item there;
     int rc;
 
-    if (!has_entries_here(walk, index)) {
-        add_to_sums(walk, index, entry);
+    if (!uses_lookups(walk, index)) {
+        pl_index_sums_expect(sums_of(walk, index), entry, hash);
         return 0;
     }
     rc = pl_place_get(&entry->place, walk->work->view, &there);
@@ -161,7 +105,7 @@ static int check_entries(struct walk *walk, const struct pl_index *index, const 
     struct pl_index_entry entry;
     int rc;
 
-    if (index->state != PL_INDEX_ACTIVE || (!has_entries_here(walk, index) && sums_of(walk, index) == NULL))
+    if (index->state != PL_INDEX_ACTIVE || (!uses_lookups(walk, index) && sums_of(walk, index) == NULL))
         return 0;
     if (!has_no_function(index))
         return check_computed_entries(walk, index, item);
@@ -230,47 +174,57 @@ static int check_item(struct walk *walk, struct pl_bytes key, struct pl_item ite
 
 /* ---- an entry --------------------------------------------------------------------------------------- */
 
+/* PL_ECORRUPT: the keys that a function's entry has do not lead to `place`. `found` gets its key. */
+static int check_is_at_place(struct walk *walk, struct pl_place place,
+                             const struct pl_computed_entries *of_item, struct pl_computed_entry *found)
+{
+    struct pl_place own;
+    int rc = pl_computed_entry_encode(walk->work, walk->index, found, NULL);
+
+    if (rc == 0)
+        rc = pl_computed_entry_place(walk->work, walk->index, of_item, found, &own);
+    return rc == PL_ENOTFOUND || rc == PL_ESCRIPT || (rc == 0 && !pl_place_equal(&own, &place)) ? PL_ECORRUPT
+                                                                                                : rc;
+}
+
 /* The place that is stored for a function's entry must be the entry's own: nothing else leads to it. */
 static int check_is_remembered(struct walk *walk, struct pl_place place, struct pl_item entry)
 {
     struct pl_computed_entry found = { .item = entry };
     struct pl_computed_entries remembered;
-    struct pl_place own;
     uint32_t at;
     int rc = pl_computed_index_recall(walk->work, walk->index, entry, &remembered);
 
     if (rc == 0)
-        rc = pl_computed_entry_encode(walk->work, walk->index, &found, NULL);
-    if (rc == 0)
-        rc = pl_computed_entry_place(walk->work, walk->index, &remembered, &found, &own);
-    if (rc != 0 && rc != PL_ENOTFOUND && rc != PL_ESCRIPT && rc != PL_ECORRUPT)
+        rc = check_is_at_place(walk, place, &remembered, &found);
+    if (rc != 0 && rc != PL_ECORRUPT)
         return rc;
-    if (rc != 0 || !pl_place_equal(&own, &place) || !pl_computed_entries_find(&remembered, found.key, &at))
+    if (rc != 0 || !pl_computed_entries_find(&remembered, found.key, &at))
         index_fault(walk, walk->index, "an entry that its item does not know");
     return 0;
 }
 
-/* The item whose key `like` has. PL_ENOTFOUND: none, or `like` lacks a part of it. */
-static int find_item(struct walk *walk, struct pl_item like, struct pl_item *out)
+static int subtract_found(struct walk *walk, struct pl_bytes key, const struct pl_record_entry *found)
 {
-    struct pl_keyspace space = { PL_KIND_ITEM, walk->table->id, walk->verify->partition_count };
-    struct pl_buf pk = { 0 }, tail = { 0 };
-    struct pl_place place;
-    int rc = encode_key(walk, like, &pk, &tail);
+    struct pl_index_entry entry = { { key, found->full_key }, found->item };
+    struct pl_index_sums *sums = sums_of(walk, walk->index);
+    struct pl_computed_entries of_item;
+    int rc = 0;
 
-    if (rc == 0)
-        rc = pl_place_make(&place, &space, pl_buf_view(&pk), pl_buf_view(&tail), walk->work->arena);
-    if (rc == 0)
-        rc = pl_place_get(&place, walk->work->view, out);
-    pl_buf_deinit(&pk);
-    pl_buf_deinit(&tail);
-    return rc;
+    if (sums == NULL)
+        return 0;
+    if (!has_no_function(walk->index) &&
+        (rc = pl_computed_entries_init(&of_item, walk->work, entry.item)) == 0)
+        rc =
+            check_is_at_place(walk, entry.place, &of_item, &(struct pl_computed_entry){ .item = entry.item });
+    pl_index_sums_find(sums, &entry, rc == 0);
+    return rc == PL_ECORRUPT ? 0 : rc;
 }
 
 static int check_entry_item(struct walk *walk, struct pl_bytes key, const struct pl_record_entry *entry)
 {
     struct pl_item item;
-    int rc = find_item(walk, entry->item, &item);
+    int rc = pl_index_find_item(walk->work, entry->item, &item);
 
     if (rc == 0 && !has_no_function(walk->index) && !pl_index_is_refilling(walk->index))
         return check_is_remembered(walk, (struct pl_place){ key, entry->full_key }, entry->item);
@@ -284,7 +238,7 @@ static int check_expiry_item(struct walk *walk, struct pl_bytes key, struct pl_i
 {
     struct pl_place place;
     struct pl_item item;
-    int rc = find_item(walk, entry, &item);
+    int rc = pl_index_find_item(walk->work, entry, &item);
 
     if (rc == 0)
         rc = pl_expiry_place(walk->work, &item, &place);
@@ -303,7 +257,7 @@ static int check_expiry_item(struct walk *walk, struct pl_bytes key, struct pl_i
 static int check_place_item(struct walk *walk, struct pl_item remembered)
 {
     struct pl_item item;
-    int rc = find_item(walk, remembered, &item);
+    int rc = pl_index_find_item(walk->work, remembered, &item);
 
     if (rc != PL_ENOTFOUND)
         return rc;
@@ -344,7 +298,8 @@ static int check_one(struct walk *walk, struct pl_bytes key, const struct pl_rec
     case PL_KIND_EXPIRY:
         return check_expiry_item(walk, key, entry->item);
     case PL_KIND_GLOBAL_INDEX:
-        return walk->has_all_entries ? check_entry_item(walk, key, entry) : subtract_found(walk, key, entry);
+        return uses_lookups(walk, walk->index) ? check_entry_item(walk, key, entry)
+                                               : subtract_found(walk, key, entry);
     default:
         return check_entry_item(walk, key, entry);
     }
@@ -416,9 +371,10 @@ static int walk_keyspace(struct walk *walk, enum pl_key_kind kind, uint32_t id)
 
 static void compare_counts(struct walk *walk)
 {
-    struct pl_count counted = pl_verify_counted(walk->verify, walk->space.id);
+    struct pl_count counted;
 
-    if ((uint64_t)counted.items != walk->count || (uint64_t)counted.size_bytes != walk->size_bytes)
+    if (!pl_verify_total(walk->verify, walk->space.id, (int64_t)walk->count, (int64_t)walk->size_bytes,
+                         &counted))
         pl_verify_fault(walk->verify, "%.*s%s%.*s: counted %lld items of %lld bytes, found %llu of %llu",
                         (int)walk->table->name.len, walk->table->name.data, walk->index == NULL ? "" : "/",
                         walk->index == NULL ? 0 : (int)walk->index->name.len,
@@ -426,6 +382,43 @@ static void compare_counts(struct walk *walk)
                         (long long)counted.size_bytes, (unsigned long long)walk->count,
                         (unsigned long long)walk->size_bytes);
     walk->verify->size_bytes += walk->size_bytes;
+}
+
+static int add_to_balance(struct walk *walk, const struct pl_index_sums *sums)
+{
+    struct pl_buf *balances = walk->verify->balances;
+
+    if (balances->len == walk->balance_count * sizeof(struct pl_index_balance))
+        pl_buf_append(balances, &(struct pl_index_balance){ 0 }, sizeof(struct pl_index_balance));
+    if (pl_buf_status(balances) != 0)
+        return PL_ENOMEM;
+    pl_index_balance_add((struct pl_index_balance *)balances->data + walk->balance_count++, sums);
+    return 0;
+}
+
+/* Only who has all entries can judge the sums. Others pass them on. */
+static int conclude_sums(struct walk *walk)
+{
+    const struct pl_index_sums *sums = sums_of(walk, walk->index);
+    struct pl_verify *verify = walk->verify;
+    struct pl_index_balance balance = { 0 };
+
+    if (sums == NULL) {
+        verify->skips_indexes |= !uses_lookups(walk, walk->index) && verify->sums == NULL;
+    } else if (walk->has_all_entries) {
+        pl_index_balance_add(&balance, sums);
+        walk->needs_lookups |= !pl_index_balance_is_even(&balance);
+    } else if (verify->sums != NULL) {
+        pl_index_sums_write(sums, walk->table, verify->sums);
+    } else {
+        return add_to_balance(walk, sums);
+    }
+    return 0;
+}
+
+static bool has_all_sums(const struct pl_verify *verify)
+{
+    return verify->sums != NULL || verify->balances != NULL;
 }
 
 static int verify_index(struct walk *walk)
@@ -438,17 +431,16 @@ static int verify_index(struct walk *walk)
     if (rc == 0 && walk->index->is_ranked && !pl_index_is_refilling(walk->index))
         rc = pl_verify_ranks(walk->verify, walk->table, walk->index);
     if (rc == 0 && walk->index->has_claims &&
-        (walk->verify->sums != NULL || (walk->has_all_entries && walk->verify->transit.commits == 0)))
+        (has_all_sums(walk->verify) || (walk->has_all_entries && walk->verify->transit.commits == 0)))
         rc = pl_verify_claims(walk->verify, walk->work->view, walk->table, walk->index);
     if (rc != 0)
         return rc;
     compare_counts(walk);
     walk->verify->entries += walk->count;
-    if (sums_of(walk, walk->index) != NULL)
-        pl_verify_write_sums(walk->verify, walk->table, walk->index, sums_of(walk, walk->index));
-    if (walk->index->global && !walk->has_all_entries && walk->sums == NULL)
-        walk->verify->skips_indexes = true;
-    return has_no_function(walk->index) ? 0 : walk_keyspace(walk, PL_KIND_INDEX_PLACE, walk->index->id);
+    rc = conclude_sums(walk);
+    return rc != 0 || has_no_function(walk->index)
+               ? rc
+               : walk_keyspace(walk, PL_KIND_INDEX_PLACE, walk->index->id);
 }
 
 /* Its indexes are only definitions, and its items are not in the report's totals. */
@@ -470,19 +462,12 @@ static int verify_backup(struct walk *walk, const struct pl_table *backup)
     return rc;
 }
 
-static int verify_table(struct walk *walk)
+static int walk_table(struct walk *walk)
 {
     int rc;
 
     walk->index = NULL;
     walk->work->table = walk->table;
-    if (!walk->has_all_entries && walk->verify->sums != NULL) {
-        free(walk->sums);
-        walk->sums =
-            calloc((size_t)walk->table->index_count * walk->verify->partition_count + 1, sizeof *walk->sums);
-        if (walk->sums == NULL)
-            return PL_ENOMEM;
-    }
     rc = walk_keyspace(walk, PL_KIND_ITEM, walk->table->id);
     if (rc == 0)
         compare_counts(walk);
@@ -500,6 +485,49 @@ static int verify_table(struct walk *walk)
     if (rc == 0 && walk->table->global != NULL)
         rc = pl_verify_versions(walk->verify, walk->work->view, walk->table);
     return rc;
+}
+
+static int begin_sums(struct walk *walk)
+{
+    const struct pl_table *table = walk->table;
+    bool is_narrow = !walk->has_all_entries && walk->verify->has_narrow_sums;
+
+    walk->needs_lookups = false;
+    if (table->index_count == 0 || (!walk->has_all_entries && !has_all_sums(walk->verify)))
+        return 0;
+    walk->sums = calloc(table->index_count, sizeof(struct pl_index_sums *));
+    for (uint32_t i = 0; walk->sums != NULL && i < table->index_count; i++) {
+        if (!table->indexes[i].global || table->indexes[i].state != PL_INDEX_ACTIVE)
+            continue;
+        walk->sums[i] = pl_index_sums_new(&table->indexes[i], walk->verify->partition_count, is_narrow);
+        if (walk->sums[i] == NULL)
+            return PL_ENOMEM;
+    }
+    return walk->sums == NULL ? PL_ENOMEM : 0;
+}
+
+static void end_sums(struct walk *walk)
+{
+    for (uint32_t i = 0; walk->sums != NULL && i < walk->table->index_count; i++)
+        free(walk->sums[i]);
+    free(walk->sums);
+    walk->sums = NULL;
+}
+
+static int verify_table(struct walk *walk)
+{
+    struct pl_verify before = *walk->verify;
+    size_t sentence_bytes = before.sentences->len;
+    int rc = begin_sums(walk);
+
+    if (rc == 0)
+        rc = walk_table(walk);
+    end_sums(walk);
+    if (rc != 0 || !walk->needs_lookups)
+        return rc;
+    *walk->verify = before;
+    before.sentences->len = sentence_bytes;
+    return walk_table(walk);
 }
 
 /* ---- tokens ----------------------------------------------------------------------------------------- */
@@ -581,7 +609,6 @@ int pl_verify(struct pl_verify *verify)
         rc = pl_verify_streams(verify);
     if (rc == 0)
         rc = pl_verify_triggers(verify);
-    free(walk.sums);
     pl_inflight_free(nothing);
     pl_arena_deinit(&arena);
     return rc != 0 ? rc : pl_buf_status(verify->sentences);

@@ -113,9 +113,8 @@ static int check_partition(struct check *c)
         rc = walk(c, PL_KIND_CLAIM);
     if (rc == 0 && c->claims != c->values)
         fault(c, "a unique value is claimed, but no item has it");
-    else if (rc == 0 && c->shared != pl_counters_sum(c->verify->counters, pl_claim_shared_id(c->index->id),
-                                                     c->partition, c->partition)
-                                         .items)
+    else if (rc == 0 && !pl_verify_count(c->verify, pl_claim_shared_id(c->index->id), c->partition,
+                                         PL_COUNT_ITEMS, c->shared))
         fault(c, "its shared values are not counted correctly");
     if (rc == PL_ECORRUPT)
         fault(c, "its claims cannot be read");

@@ -4,16 +4,6 @@
 #include "engine/execute/lock.h"
 #include "engine/records/outbox.h"
 
-void pl_verify_write_sums(struct pl_verify *verify, const struct pl_table *table,
-                          const struct pl_index *index, const uint32_t *sums)
-{
-    pl_buf_append_format(verify->sums, "\"%.*s/%.*s\":", (int)table->name.len, table->name.data,
-                         (int)index->name.len, index->name.data);
-    for (uint32_t p = 0; p < verify->partition_count; p++)
-        pl_buf_append_format(verify->sums, "%c%u", p == 0 ? '[' : ',', sums[p]);
-    pl_buf_append_bytes(verify->sums, pl_str("],"));
-}
-
 struct transit_walk {
     struct pl_verify *verify;
     struct pl_outbox_pair pair; /* of the last queue */

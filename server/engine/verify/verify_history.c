@@ -64,14 +64,14 @@ static int check_partition(struct check *c, uint16_t partition)
 
 int pl_verify_history(struct pl_verify *verify, const struct pl_table *table)
 {
-    struct pl_count counted = pl_verify_counted(verify, table->history.id);
+    struct pl_count counted;
     struct check c = { verify, table };
     int rc = 0;
 
     for (uint32_t p = 0; p < verify->partition_count && rc == 0; p++)
         rc = pl_verify_owns(verify, p) ? check_partition(&c, (uint16_t)p) : 0;
     pl_buf_deinit(&c.key);
-    if (rc == 0 && (counted.items != c.found.items || counted.size_bytes != c.found.size_bytes))
+    if (rc == 0 && !pl_verify_total(verify, table->history.id, c.found.items, c.found.size_bytes, &counted))
         pl_verify_fault(verify, "%.*s: counted %lld history records of %lld bytes, found %lld of %lld",
                         NAME(table), (long long)counted.items, (long long)counted.size_bytes,
                         (long long)c.found.items, (long long)c.found.size_bytes);

@@ -67,9 +67,10 @@ static int walk_partition(struct walk *walk, uint16_t partition)
 
 static void compare_counts(const struct walk *walk)
 {
-    struct pl_count counted = pl_verify_counted(walk->verify, walk->trigger->id);
+    struct pl_count counted;
 
-    if ((uint64_t)counted.items != walk->dead_letters || (uint64_t)counted.size_bytes != walk->size_bytes)
+    if (!pl_verify_total(walk->verify, walk->trigger->id, (int64_t)walk->dead_letters,
+                         (int64_t)walk->size_bytes, &counted))
         pl_verify_fault(walk->verify,
                         "%.*s/%.*s: counted %lld dead letters of %lld bytes, found %llu of %llu",
                         NAME(walk->table->name), NAME(walk->trigger->name), (long long)counted.items,

@@ -94,9 +94,8 @@ static int check_partition(struct check *c)
         fault(c, "a unique value is counted, but no item has it");
     if (rc == 0 && c->shared > c->marked && c->index->state == PL_INDEX_ACTIVE && !c->index->is_rebuilding)
         fault(c, "several items have the same value in a unique index");
-    if (rc == 0 && c->marked != pl_counters_sum(c->verify->counters, pl_claim_shared_id(c->index->id),
-                                                c->partition, c->partition)
-                                    .items)
+    if (rc == 0 && !pl_verify_count(c->verify, pl_claim_shared_id(c->index->id), c->partition, PL_COUNT_ITEMS,
+                                    c->marked))
         fault(c, "its shared values are not counted correctly");
     if (rc == PL_ECORRUPT)
         fault(c, "its unique values cannot be read");

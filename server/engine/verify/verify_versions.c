@@ -83,11 +83,6 @@ static int count_versions(struct part *part)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-static uint64_t counted(const struct part *part, uint32_t id)
-{
-    return (uint64_t)pl_counters_sum(part->verify->counters, id, part->partition, part->partition).items;
-}
-
 static int check_partition(struct part *part)
 {
     const struct pl_table *table = part->work.table;
@@ -107,9 +102,11 @@ static int check_partition(struct part *part)
         return rc == PL_ECORRUPT ? 0 : rc;
     if (part->versions > part->entries)
         fault(part, "a version is not in the list of changes");
-    if (part->tombstones != counted(part, table->versions_id))
+    if (!pl_verify_count(part->verify, table->versions_id, part->partition, PL_COUNT_ITEMS,
+                         (int64_t)part->tombstones))
         fault(part, "the count of tombstones is wrong");
-    if (is_listed && part->entries - part->tombstones < counted(part, table->id))
+    if (is_listed && !pl_verify_count(part->verify, table->id, part->partition, PL_COUNT_ITEMS_AT_MOST,
+                                      (int64_t)(part->entries - part->tombstones)))
         fault(part, "an item has no version");
     return 0;
 }

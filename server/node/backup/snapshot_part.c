@@ -34,7 +34,7 @@ struct pl_snapshot_part {
 
 /* ---- on the shard's thread ---------------------------------------------------------------------------- */
 
-static int pin_for_check(struct pl_snapshot_part *part)
+static int pin_for_check(struct pl_snapshot_part *part, const struct pl_shard *shard)
 {
     struct pl_snapshot **snapshot = &part->verification.verify.snapshot;
     int rc = pl_snapshot_open(part->host->replica->state, snapshot);
@@ -45,6 +45,7 @@ static int pin_for_check(struct pl_snapshot_part *part)
         return rc;
     pl_snapshot_pin(*snapshot);
     part->verification.verify.sums = part->has_lag ? NULL : &part->verification.sums;
+    part->verification.verify.has_narrow_sums = (pl_shard_stats(shard).features & PL_FEATURE_RELEASE_8) == 0;
     return pl_verification_copy(&part->verification, part->host->replica);
 }
 
@@ -55,7 +56,7 @@ static int take_snapshot(struct pl_snapshot_part *part, struct pl_shard *shard)
     int rc = pl_shard_write_claim(shard, &part->row.json);
 
     if (rc == 0 && part->is_check)
-        return pin_for_check(part);
+        return pin_for_check(part, shard);
     if (rc == 0)
         rc = pl_backup_open_part(shard, &plan, &part->manifest, &part->backup, &part->row.why);
     return rc == PL_ENOTABLE ? 0 : rc;

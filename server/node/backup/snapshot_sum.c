@@ -125,20 +125,30 @@ static bool is_u32(const cJSON *json)
     return json->valuedouble >= 0 && json->valuedouble <= UINT32_MAX;
 }
 
-/* Equal catalogs list their indexes in the same order. */
+/* Equal catalogs give equal shapes: see pl_index_sums_write(). */
+static int add_sums(cJSON *to, const cJSON *from)
+{
+    int rc = 0;
+
+    if (cJSON_IsNumber(to) && cJSON_IsNumber(from) && is_u32(to) && is_u32(from)) {
+        cJSON_SetNumberHelper(to, (uint32_t)to->valuedouble + (uint32_t)from->valuedouble);
+        return 0;
+    }
+    if (to->child == NULL)
+        return PL_EIO;
+    for (to = to->child, from = from->child; to != NULL && from != NULL && rc == 0;
+         to = to->next, from = from->next)
+        rc = add_sums(to, from);
+    return rc == 0 && to == NULL && from == NULL ? 0 : PL_EIO;
+}
+
 static int add_index_sums(cJSON *sum, cJSON *part)
 {
     cJSON *to = pl_json_get(sum, "index_sums"), *from = pl_json_get(part, "index_sums");
 
     if (to == NULL || from == NULL)
         return to != NULL ? PL_EIO : from == NULL ? 0 : move_member(sum, part, "index_sums");
-    for (to = to->child, from = from->child; to != NULL && from != NULL; to = to->next, from = from->next)
-        for (cJSON *a = to->child, *b = from->child; a != NULL && b != NULL; a = a->next, b = b->next) {
-            if (!is_u32(a) || !is_u32(b))
-                return PL_EIO;
-            cJSON_SetNumberHelper(a, (uint32_t)a->valuedouble + (uint32_t)b->valuedouble);
-        }
-    return to == NULL && from == NULL ? 0 : PL_EIO;
+    return add_sums(to, from);
 }
 
 /* Each group counts all tables, so that number is not summed. */
@@ -215,6 +225,22 @@ static int add_difference(cJSON *report, const char *index, uint32_t partition)
     return add_fault(report, fault.text);
 }
 
+/* `sums` are those of one partition. */
+static bool are_even(const cJSON *sums)
+{
+    enum { ENTRY_LANES = 2, UNLISTED_LANE = 4 };
+    int count = cJSON_GetArraySize(sums);
+
+    if (cJSON_IsNumber(sums))
+        return sums->valuedouble == 0;
+    if (count > UNLISTED_LANE && cJSON_GetArrayItem(sums, UNLISTED_LANE)->valuedouble != 0)
+        count = ENTRY_LANES;
+    for (const cJSON *lane = sums->child; count-- > 0; lane = lane->next)
+        if (lane->valuedouble != 0)
+            return false;
+    return true;
+}
+
 int pl_snapshot_sum_compare_indexes(struct pl_buf *sum)
 {
     cJSON *json = parse(pl_buf_view(sum)),
@@ -225,7 +251,7 @@ int pl_snapshot_sum_compare_indexes(struct pl_buf *sum)
         uint32_t partition = 0;
 
         for (const cJSON *each = index->child; each != NULL && rc == 0; each = each->next, partition++)
-            rc = each->valuedouble == 0 ? 0 : add_difference(json, index->string, partition);
+            rc = are_even(each) ? 0 : add_difference(json, index->string, partition);
     }
     return conclude(rc, json, sums, sum);
 }

@@ -73,12 +73,15 @@ static struct pl_tables *router_tables(void *state)
     return pl_replica_tables(attachment->replica);
 }
 
-static uint64_t router_filled(void *state, uint32_t id)
+static struct pl_fill_progress router_filled(void *state, uint32_t id)
 {
     struct pl_attachment *attachment = state;
     struct pl_maintenance_stats stats = pl_driver_stats(attachment->replica->driver).maintenance;
 
-    return stats.background == PL_BACKGROUND_FILLING && stats.background_id == id ? stats.background_done : 0;
+    if (stats.background == PL_BACKGROUND_FILLING && stats.background_id == id)
+        return stats.fill;
+    return (struct pl_fill_progress){ (stats.finished_fills >> id % 64 & 1) != 0 ? PL_FILL_AWAITING_GROUPS
+                                                                                 : PL_FILL_WALKING };
 }
 
 static int router_metrics(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out)

@@ -11,6 +11,7 @@ struct replica {
     struct pl_replica_callbacks callbacks;
     const struct pl_logger *logger;
     bool threads;
+    const _Atomic uint64_t *requested_ns;
     struct pl_shard *shard; /* NULL once the driver owns it, or it is closed */
     bool is_running;
     uint16_t asked; /* the member that was asked last for a state transfer. The shard's thread's */
@@ -172,6 +173,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                            .callbacks = options->callbacks,
                            .logger = options->shard.logger,
                            .threads = options->threads,
+                           .requested_ns = options->requested_ns,
                            .shard = shard };
     pthread_mutex_init(&r->lock, NULL);
     *out = &r->shared;
@@ -202,6 +204,7 @@ int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
                                               .transport = &r->transport,
                                               .routing = replica->routing,
                                               .asked = &r->asked,
+                                              .requested_ns = r->requested_ns,
                                               .group = replica->group,
                                               .clock = replica->clock,
                                               .logger = r->logger };

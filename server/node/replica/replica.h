@@ -35,7 +35,8 @@ struct pl_replica_options {
     /* Both outlive the replica. */
     struct pl_role *role; /* a member publishes there */
     const struct pl_routing_table *routing;
-    bool threads; /* false: see driver.h */
+    const _Atomic uint64_t *requested_ns; /* see state_sender.h; may be NULL */
+    bool threads;                         /* false: see driver.h */
 };
 
 /** Any thread may use these until pl_replica_stop(). */

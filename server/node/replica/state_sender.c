@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/replica/state_sender.h"
 
+#include "base/timed_wait.h"
 #include "engine/shard/state_receiver.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     WAITING_MAX = 16,
+    IDLE_AFTER_MS = 1000,
     LEAST_PERCENT = 3, /* of a state, from which the rest is estimated */
 };
 
@@ -27,7 +30,8 @@ struct taken {
 
 struct pl_state_sender {
     struct pl_state_sender_options options;
-    struct pl_snapshot *snapshot; /* the thread's */
+    struct pl_snapshot *snapshot; /* the thread's, like the next two */
+    uint64_t changes, changed_ns; /* the shard's count of writes, and when it was last seen to grow */
     pthread_t thread;
     pthread_mutex_t lock; /* of what follows */
     pthread_cond_t wake;
@@ -90,11 +94,27 @@ static void complete(struct pl_shard *shard, struct pl_driver_job *job)
     free_part(part);
 }
 
+/* Scans, calls and the requests of other groups are not all noted, but their writes show as changes. */
+static bool is_idle(struct pl_state_sender *sender, uint64_t changes)
+{
+    const _Atomic uint64_t *requested_ns = sender->options.requested_ns;
+    uint64_t last_ns = requested_ns != NULL ? atomic_load(requested_ns) : 0;
+    uint64_t now_ns = pl_clock_monotonic_ns(&sender->options.clock);
+
+    if (changes != sender->changes)
+        sender->changed_ns = now_ns;
+    sender->changes = changes;
+    return requested_ns != NULL &&
+           pl_timed_wait_passed(now_ns, MAX(last_ns, sender->changed_ns), IDLE_AFTER_MS);
+}
+
 static void answer(struct pl_state_sender *sender, struct part *part)
 {
     struct pl_shard_stats before = pl_driver_stats(sender->options.driver);
     int rc = pl_shard_read_copy(sender->snapshot, &before, pl_buf_view(&part->bytes), &part->answer);
 
+    if (rc == 0 && is_idle(sender, before.writes + before.transactions))
+        pl_state_transfer_mark_idle(&part->answer, pl_buf_view(&part->bytes));
     if (rc == 0) {
         part->job.body = complete;
         pl_driver_run(sender->options.driver, &part->job);

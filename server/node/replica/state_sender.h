@@ -24,6 +24,8 @@ struct pl_state_sender_options {
     const struct pl_transport *transport;
     const struct pl_routing_table *routing;
     const uint16_t *asked; /* the member that this replica has asked last. Read on the shard's thread */
+    const _Atomic uint64_t
+        *requested_ns; /* when the node last had a request for an item. NULL: it always has some */
     uint16_t group;
     struct pl_clock clock;
     const struct pl_logger *logger;

@@ -11,10 +11,16 @@ static void add_counts(cJSON *to, struct pl_keyspace_size size)
     pl_json_add_number(to, "size_bytes", size.size_bytes);
 }
 
-static void add_progress(cJSON *to, const struct pl_description *d, uint32_t id)
+static void add_progress(cJSON *to, const struct pl_description *d, uint32_t i)
 {
-    if (d->filled != NULL)
-        pl_json_add_number(to, "items_done", d->filled(d->state, id));
+    const struct pl_keyspace_size *progress =
+        &d->sizes[pl_describe_first_progress(d->table) + PL_PROGRESS_SIZES * i];
+
+    pl_json_add_number(to, "items_done", progress[PL_ITEMS_DONE].items);
+    if (progress[PL_GROUPS_SORTING].items + progress[PL_GROUPS_STORING].items == 0)
+        return;
+    pl_json_add_text(to, "phase", progress[PL_GROUPS_SORTING].items > 0 ? "sorting" : "storing");
+    pl_json_add_number(to, "items_read", progress[PL_ITEMS_READ].items);
 }
 
 static void add_index(cJSON *to, const struct pl_description *d, uint32_t i)
@@ -43,14 +49,14 @@ static void add_index(cJSON *to, const struct pl_description *d, uint32_t i)
                                                   : "backfilling");
     pl_json_add_if_true(at, "readable", index->state == PL_INDEX_ACTIVE);
     if (!pl_index_is_stopped(index))
-        add_progress(at, d, pl_index_fill_id(index));
+        add_progress(at, d, i);
 }
 
 static void add_ttl_state(cJSON *to, const struct pl_description *d)
 {
     pl_json_add_text(to, "state", d->table->expiry_filling ? "filling" : "on");
-    if (d->table->expiry_filling)
-        add_progress(to, d, d->table->expiry_id);
+    if (d->table->expiry_filling && d->filled != NULL)
+        pl_json_add_number(to, "items_done", d->filled(d->state, d->table->expiry_id).items_done);
 }
 
 /* Unfinished migrations share one walk. */

@@ -11,8 +11,8 @@ struct pl_description {
     struct pl_bytes migration_error;      /* empty: there is none, or it is not known here */
     bool is_incomplete;                   /* they lack a group that could not be reached */
     bool lacks_space;                     /* its restore waits for that */
-    /** How far a backfill has come ("items_done"). May be NULL. */
-    uint64_t (*filled)(void *state, uint32_t id);
+    /** How far the backfill of the expiries has come. May be NULL. */
+    struct pl_fill_progress (*filled)(void *state, uint32_t id);
     void *state;
     int64_t now_ms; /* of the wall clock */
 };
@@ -24,10 +24,24 @@ static inline uint32_t pl_describe_first_shared(const struct pl_table *table)
 }
 
 /** In a table with a unique index, the number of shared values of each index follows. */
-static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
+static inline uint32_t pl_describe_first_progress(const struct pl_table *table)
 {
     return pl_describe_first_shared(table) +
            (pl_table_has_claims(table) || pl_table_has_unique_index(table) ? table->index_count : 0);
+}
+
+/** The progress of each index's backfill comes last, as `items` in this order, so that a ring adds it up too. 0.7.0 sends none. */
+enum pl_describe_progress {
+    PL_ITEMS_DONE,
+    PL_ITEMS_READ,
+    PL_GROUPS_SORTING,
+    PL_GROUPS_STORING,
+    PL_PROGRESS_SIZES
+};
+
+static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
+{
+    return pl_describe_first_progress(table) + PL_PROGRESS_SIZES * table->index_count;
 }
 
 /**
@@ -39,6 +53,7 @@ static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
  *       "migration_state": { "cents": { "state": "running" | "stopped" | "finished", "items_done": 7 } },
  *       "ttl_state": { "state": "on" | "filling" } }
  *
+ * While the entries of an index are sorted, it has "phase": "sorting" | "storing", and "items_read".
  * An index that is rebuilt in place is "backfilling" with "readable": true. One whose function has stopped its fill is "stopped".
  * A unique one with shared values has the state "duplicates", and adds "readable": true and their number as "duplicate_values".
  * Incomplete sizes add "counts_incomplete": true. For model/recovery.h there are, where they apply:

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/router/hot_keys.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -38,6 +39,7 @@ void pl_hot_keys_set_init(struct pl_hot_keys_set *set)
 {
     pthread_mutex_init(&set->lock, NULL);
     set->first = NULL;
+    atomic_init(&set->noted_ns, 0);
 }
 
 void pl_hot_keys_set_deinit(struct pl_hot_keys_set *set)
@@ -216,6 +218,7 @@ void pl_hot_keys_note(struct pl_hot_keys *hot, const struct pl_operation *op)
     if (op->plan.table == NULL || op->plan.pk.len == 0 || !counts(op->reply.rc))
         return;
     now_ns = pl_clock_monotonic_ns(&hot->clock);
+    atomic_store_explicit(&hot->set->noted_ns, now_ns, memory_order_relaxed);
     pthread_mutex_lock(&hot->lock);
     note(hot, op, now_ns);
     pthread_mutex_unlock(&hot->lock);

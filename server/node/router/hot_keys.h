@@ -32,6 +32,7 @@ enum {
 struct pl_hot_keys_set {
     pthread_mutex_t lock; /* of the list */
     struct pl_hot_keys *first;
+    _Atomic uint64_t noted_ns; /* when an operation was last noted, by the monotonic clock */
 };
 void pl_hot_keys_set_init(struct pl_hot_keys_set *set);
 void pl_hot_keys_set_deinit(struct pl_hot_keys_set *set); /* every router's sketches must be freed before */

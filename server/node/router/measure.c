@@ -12,6 +12,40 @@ static struct pl_keyspace_size size_of(struct pl_router *router, uint32_t id, st
     return (struct pl_keyspace_size){ .items = count.items, .size_bytes = count.size_bytes };
 }
 
+/* A group answers for several runs, and reports its backfill with the one that has its first partition. */
+static bool has_first_partition(const struct pl_router *router, struct pl_span span)
+{
+    struct pl_ownership ownership;
+    uint32_t first = 0;
+
+    if (span.first == 0)
+        return true;
+    if (pl_ownership_read(router->read_context.snapshot, router->replica.group, &ownership) != 0)
+        return false;
+    while (first < span.first && pl_ownership_epoch(&ownership, first) == 0)
+        first++;
+    return first == span.first;
+}
+
+static void measure_fill(const struct pl_router *router, struct pl_span span, uint32_t fill_id,
+                         int64_t item_count, struct pl_keyspace_size out[PL_PROGRESS_SIZES])
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_fill_progress fill;
+
+    if (fill_id == 0 || callbacks->filled == NULL)
+        return;
+    fill = callbacks->filled(callbacks->state, fill_id);
+    if (fill.phase == PL_FILL_AWAITING_GROUPS) {
+        out[PL_ITEMS_DONE].items = out[PL_ITEMS_READ].items = item_count;
+    } else if (has_first_partition(router, span)) {
+        out[PL_ITEMS_DONE].items = (int64_t)fill.items_done;
+        out[PL_ITEMS_READ].items = (int64_t)fill.items_read;
+        out[PL_GROUPS_SORTING].items = fill.phase == PL_FILL_SORTING;
+        out[PL_GROUPS_STORING].items = fill.phase == PL_FILL_STORING;
+    }
+}
+
 /* Counters are not part of a snapshot, so the partitions must be owned before and after. */
 static int measure(struct pl_router *router, struct pl_operation *op, const struct pl_table *table)
 {
@@ -35,6 +69,9 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
         if (table->indexes[i].has_claims || table->indexes[i].is_unique)
             sizes[pl_describe_first_shared(table) + i] =
                 size_of(router, pl_claim_shared_id(table->indexes[i].id), span);
+    for (uint32_t i = 0; i < table->index_count; i++)
+        measure_fill(router, span, pl_index_unfinished_fill_id(&table->indexes[i]), sizes[0].items,
+                     &sizes[pl_describe_first_progress(table) + PL_PROGRESS_SIZES * i]);
     op->reply.keyspace_sizes = sizes;
     op->reply.keyspace_count = pl_describe_count_sizes(table);
     if (op->name == PL_OP_DESCRIBE && op->asked.run.epochs.len > 0 && op->asked.wants_metrics)

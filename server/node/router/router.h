@@ -46,8 +46,8 @@ struct pl_router_callbacks {
     void (*confirm)(void *state, struct pl_operation *op);
     /** The newest set of tables, with a reference for the caller. Never NULL. */
     struct pl_tables *(*tables)(void *state);
-    /** How many items the background filling of index `id` has gone through; 0 when it has not begun. */
-    uint64_t (*filled)(void *state, uint32_t id);
+    /** How far the background filling of index `id` has come; zeroes when it has not begun. */
+    struct pl_fill_progress (*filled)(void *state, uint32_t id);
     /** Append the table's metrics for these partitions, as a part of a sum (metrics_sum.h). */
     int (*metrics)(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out);
     /** RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: the code that runs triggers owns `op` until pl_router_returned(). */

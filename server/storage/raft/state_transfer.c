@@ -5,6 +5,8 @@ enum {
     REQUEST_BYTES = 8,
     ANSWER_BYTES = 32,
     RECORD_BYTES = 6,
+    LAST_BIT = 1,
+    IDLE_BIT = 2,
     PAGE_BYTES_MAX = 8 << 20,
     CHECKPOINT_BYTES_MIN = 2 << 20,
     CHECKPOINT_BYTES_MAX = 32 << 20,
@@ -16,7 +18,7 @@ enum {
 
 void pl_state_transfer_write_request(struct pl_buf *out, const struct pl_state_transfer_request *request)
 {
-    uint8_t head[REQUEST_BYTES] = { (uint8_t)request->kind };
+    uint8_t head[REQUEST_BYTES] = { (uint8_t)request->kind, request->asks_if_idle };
 
     pl_put_le32(head + 4, request->bytes);
     pl_buf_append(out, head, sizeof head);
@@ -29,6 +31,7 @@ bool pl_state_transfer_read_request(struct pl_bytes bytes, struct pl_state_trans
         (bytes.data[0] != PL_STATE_TRANSFER_HEADS && bytes.data[0] != PL_STATE_TRANSFER_PAGE))
         return false;
     *out = (struct pl_state_transfer_request){ .kind = (enum pl_state_transfer_kind)bytes.data[0],
+                                               .asks_if_idle = bytes.data[1] != 0,
                                                .bytes = pl_get_le32(bytes.data + 4),
                                                .after = pl_bytes(bytes.data + REQUEST_BYTES,
                                                                  bytes.len - REQUEST_BYTES) };
@@ -60,7 +63,8 @@ bool pl_state_transfer_read_answer(struct pl_bytes bytes, struct pl_state_transf
         return false;
     *out = (struct pl_state_transfer_answer){
         .kind = (enum pl_state_transfer_kind)data[0],
-        .last = data[1] != 0,
+        .last = (data[1] & LAST_BIT) != 0,
+        .is_idle = (data[1] & IDLE_BIT) != 0,
         .partition_count = pl_get_le32(data + 4),
         .term = pl_get_le64(data + 8),
         .index = pl_get_le64(data + 16),
@@ -70,6 +74,14 @@ bool pl_state_transfer_read_answer(struct pl_bytes bytes, struct pl_state_transf
         .records = pl_bytes(data + ANSWER_BYTES + front, bytes.len - ANSWER_BYTES - front),
     };
     return true;
+}
+
+void pl_state_transfer_mark_idle(struct pl_buf *answer, struct pl_bytes request)
+{
+    struct pl_state_transfer_request asked;
+
+    if (answer->len >= ANSWER_BYTES && pl_state_transfer_read_request(request, &asked) && asked.asks_if_idle)
+        answer->data[1] |= IDLE_BIT;
 }
 
 void pl_state_transfer_add_record(struct pl_buf *out, struct pl_bytes key, struct pl_bytes value)

@@ -18,8 +18,8 @@
  * The newcomer asks for each page, so the other side remembers nothing of a copy. After a crash or a failover it goes on after
  * its last page, at whichever leader there is: their states are equal.
  *
- *     request   0 kind u8   1 zero, 3 bytes   4 bytes wanted u32   8 key after which the page begins
- *     answer    0 kind u8   1 last u8   2 length u16 of `front`   4 partitions u32   8 term u64   16 index u64
+ *     request   0 kind u8   1 `asks_if_idle` u8   2 zero, 2 bytes   4 bytes wanted u32   8 key after which the page begins
+ *     answer    0 kind u8   1 `last`, plus 2 for `is_idle`, u8   2 length u16 of `front`   4 partitions u32   8 term u64   16 index u64
  *               24 of heads the term of that entry, of a page `oldest`, u64   32 front ▸ records
  *     front     of heads the members (entry.h), of a page the key that was asked for
  *     record    0 length u16 of the key   2 length u32 of the value   6 key ▸ value
@@ -28,13 +28,15 @@ enum pl_state_transfer_kind { PL_STATE_TRANSFER_HEADS = 1, PL_STATE_TRANSFER_PAG
 
 struct pl_state_transfer_request {
     enum pl_state_transfer_kind kind;
+    bool asks_if_idle; /* 0.7.0 ignores this, and would take `is_idle` for `last` */
     uint32_t bytes;
     struct pl_bytes after;
 };
 
 struct pl_state_transfer_answer {
     enum pl_state_transfer_kind kind;
-    bool last; /* no record follows this page's */
+    bool last;    /* no record follows this page's */
+    bool is_idle; /* its sender has no clients */
     uint32_t partition_count;
     uint64_t term;              /* in which its sender leads */
     uint64_t index, index_term; /* heads are as of this entry; a page has nothing that is newer */
@@ -65,6 +67,9 @@ int pl_state_transfer_take_record(struct pl_bytes *records, struct pl_bytes *key
 int pl_state_transfer_read_page(struct pl_snapshot *snapshot, const struct pl_state_transfer_request *request,
                                 uint64_t oldest, pl_state_transfer_own_fn is_own, struct pl_buf *out);
 void pl_state_transfer_stamp(struct pl_buf *answer, uint32_t partition_count, uint64_t term, uint64_t index);
+
+/** Set `is_idle` in an answer, if its request has asked for that. */
+void pl_state_transfer_mark_idle(struct pl_buf *answer, struct pl_bytes request);
 
 /** How far a copy has come. It is kept in the state that it fills. */
 struct pl_state_transfer {

@@ -1,4 +1,5 @@
 add_library(pl_storage_store STATIC
+  background_flush.c
   checkpoint.c
   codec.c
   cold_alert.c
@@ -51,6 +52,7 @@ add_library(pl_storage_store STATIC
   store_verifier.c
   strays.c
   training.c
+  tree_writer.c
   write_behind.c
   write_check.c)
 target_link_libraries(pl_storage_store PUBLIC pl_storage_journal PkgConfig::LMDB PkgConfig::LZ4 PkgConfig::ZSTD)

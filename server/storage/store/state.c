@@ -268,6 +268,7 @@ struct pl_snapshot {
     bool stored; /* the store's cursor has a current key */
     struct pl_bytes stored_key, stored_value;
     struct pl_bytes key; /* what was given last */
+    const void *owner;   /* of a long walk; NULL: it is another one */
     uint64_t kept_span;  /* the last one that was found not to be discarded */
 
     struct pl_decoder decoder; /* its `cache` is NULL in a store without compression */
@@ -324,6 +325,7 @@ void pl_snapshot_reset(struct pl_snapshot *snapshot)
     pl_snapshot_release_values(snapshot);
     pl_reader_reset(snapshot->reader);
     snapshot->txn = NULL;
+    snapshot->owner = NULL;
     pl_snapshot_unpin(snapshot);
     for (int i = 0; i < TABLES; i++) {
         pl_memtable_unref(snapshot->tables[i]);
@@ -690,6 +692,7 @@ static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_b
 
 static void confine(struct pl_snapshot *s, struct pl_bytes key, size_t prefix_len)
 {
+    s->owner = NULL;
     prefix_len = prefix_len < key.len ? prefix_len : key.len;
     s->prefix_len = prefix_len < sizeof s->prefix ? prefix_len : sizeof s->prefix;
     if (s->prefix_len > 0)
@@ -738,6 +741,17 @@ int pl_snapshot_seek(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_
                      struct pl_bytes *value)
 {
     return pl_snapshot_seek_in(s, at_least, 0, key, value);
+}
+
+void pl_snapshot_begin_long_walk(struct pl_snapshot *s, const void *owner)
+{
+    s->owner = owner;
+    pl_cursor_expect_long_walk(s->cursor);
+}
+
+bool pl_snapshot_has_long_walk(const struct pl_snapshot *s, const void *owner)
+{
+    return s->owner == owner;
 }
 
 int pl_snapshot_skip_to(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,

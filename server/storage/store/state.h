@@ -161,6 +161,12 @@ int pl_snapshot_seek_before_in(struct pl_snapshot *snapshot, struct pl_bytes bel
 /** As pl_snapshot_seek(), within a walk that has begun: it goes on as of that beginning. */
 int pl_snapshot_skip_to(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
                         struct pl_bytes *value);
+/**
+ * Call this after a seek: see pl_cursor_expect_long_walk(). pl_snapshot_has_long_walk() is then true until the next seek or reset,
+ * so the walk's owner can tell whether other code has taken the snapshot's only walk meanwhile.
+ */
+void pl_snapshot_begin_long_walk(struct pl_snapshot *snapshot, const void *owner);
+bool pl_snapshot_has_long_walk(const struct pl_snapshot *snapshot, const void *owner);
 int pl_snapshot_next(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
 int pl_snapshot_prev(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
 /**

@@ -219,6 +219,8 @@ int pl_cursor_seek_in(struct pl_cursor *cursor, struct pl_bytes at_least, size_t
                       struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_seek_before_in(struct pl_cursor *cursor, struct pl_bytes below, size_t prefix_len,
                              struct pl_bytes *key, struct pl_bytes *value);
+/** After a seek: the walk will be long, so read as far ahead as if it had come a long way already. */
+void pl_cursor_expect_long_walk(struct pl_cursor *cursor);
 int pl_cursor_next(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
 int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_bytes *value);
 
@@ -350,6 +352,9 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out);
  * from a disk that is nearly full or cannot do this. Call it on the writing thread.
  */
 void pl_store_keep_headroom(struct pl_store *store, uint64_t expected_bytes);
+
+/** Give the disk space from `offset` on back, which no checkpoint may need. Afterwards the store can only be closed. */
+void pl_store_discard_from(struct pl_store *store, uint64_t offset);
 
 /**
  * Double the map, if map_bytes_max and the machine allow. Call it between transactions, on the writing

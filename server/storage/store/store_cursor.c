@@ -190,6 +190,11 @@ static void restart_read_ahead(struct pl_cursor *cursor)
     cursor->values.count = 1;
 }
 
+void pl_cursor_expect_long_walk(struct pl_cursor *cursor)
+{
+    cursor->leaves.count = READ_AHEAD_MAX;
+}
+
 static bool is_due(struct read_ahead *ahead)
 {
     if (ahead->left == 0)

@@ -188,6 +188,16 @@ void pl_store_spend_headroom(struct pl_store *store)
     pl_store_release_headroom(store);
 }
 
+void pl_store_discard_from(struct pl_store *store, uint64_t offset)
+{
+    struct stat file;
+    mdb_filehandle_t fd;
+
+    if (mdb_env_get_fd(store->env, &fd) == 0 && fstat(fd, &file) == 0 && (uint64_t)file.st_size > offset)
+        (void)fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset,
+                        file.st_size - (off_t)offset);
+}
+
 /* ---- readers ---------------------------------------------------------------------------------------- */
 
 void pl_store_lag(struct pl_store *store, struct pl_store_lag *out)

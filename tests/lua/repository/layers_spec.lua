@@ -35,7 +35,7 @@ local FOLDERS = {
   { "engine/text", "storage/store", "engine/records", "engine/execute" },
   { "engine/catalog", "storage/store", "engine/script", "engine/records", "engine/execute" },
   { "engine/upgrade", "engine/script", "engine/catalog" },
-  { "engine/verify", "engine/records", "engine/execute" },
+  { "engine/verify", "engine/records", "engine/execute", "engine/catalog" },
   { "engine/maintenance", "storage/store", "engine/records", "engine/execute", "engine/catalog" },
   { "engine/move", "storage/raft", "storage/ring", "engine/records", "engine/execute", "engine/catalog" },
   { "engine/outbox", "storage/ring", "engine/records", "engine/execute", "engine/catalog" },

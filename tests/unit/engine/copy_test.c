@@ -293,11 +293,45 @@ static void a_copy_takes_no_more_than_its_rate(void)
     pair.newcomer.options.copy_bytes_per_second = 20000;
     open_newcomer(&pair);
     add_newcomer(&pair);
+    pair.is_idle = true; /* a rate that was given may protect a link */
     begin_ns = pair.newcomer.now_ns;
     catch_up(&pair, 100 * TURNS);
     CHECK((pair.newcomer.now_ns - begin_ns) / 1000 >=
           (pair.answer_bytes - 2000) * 1000000 / 20000 / 1000 * 1000);
     end_pair(&pair);
+}
+
+/* The newcomer's clock stands still after its first answer, so only the pace can keep it from asking. */
+static uint64_t bytes_copied_in_no_time(bool is_idle)
+{
+    struct pair pair;
+    uint64_t before;
+
+    begin_pair(&pair, 0);
+    put_items(&pair.leader, 0, 3000, 4000);
+    pair.newcomer.options.copy_page_bytes = 1 << 20;
+    open_newcomer(&pair);
+    add_newcomer(&pair);
+    pair.is_idle = is_idle;
+    for (int i = 0; i < TURNS && pair.answers == 0; i++)
+        turn_pair(&pair);
+    do {
+        uint64_t now_ns = pair.newcomer.now_ns;
+
+        before = pair.answer_bytes;
+        for (int i = 0; i < 10; i++) {
+            turn_pair(&pair);
+            pair.newcomer.now_ns = now_ns;
+        }
+    } while (pair.answer_bytes > before);
+    end_pair(&pair);
+    return before;
+}
+
+static void the_default_pace_applies_only_while_the_source_has_clients(void)
+{
+    CHECK(bytes_copied_in_no_time(true) > 3000 * 4000);
+    CHECK(bytes_copied_in_no_time(false) < 3000 * 3000);
 }
 
 struct asked {
@@ -438,6 +472,7 @@ int main(void)
     RUN(a_copy_that_was_interrupted_keeps_nobody_from_leading);
     RUN(a_copy_ends_though_nobody_tells_that_its_newest_entry_is_committed);
     RUN(a_copy_takes_no_more_than_its_rate);
+    RUN(the_default_pace_applies_only_while_the_source_has_clients);
     RUN(a_member_that_lags_too_far_is_copied_anew);
     RUN(a_page_that_is_older_than_the_heads_is_not_taken);
     RUN(a_directory_with_data_is_not_taken_for_a_newcomers);

@@ -165,7 +165,39 @@ static void put(struct fixture *f, struct pl_item item)
     apply(f);
 }
 
-/* The number of faults; their sentences are in `f` then. */
+/* As a restore checks: one partition at a time, and the counters and the sums of indexes at the end. */
+static bool passes_by_partition(struct fixture *f)
+{
+    struct pl_buf sentences = { 0 }, counts = { 0 }, balances = { 0 };
+    struct pl_tables tables = { .tables = &f->table, .count = 1 };
+    bool is_sound = true;
+
+    for (int p = 0; p < PARTITIONS; p++) {
+        uint8_t epochs[PARTITIONS][4] = { 0 };
+        struct pl_ownership ownership = { .epochs = pl_bytes(epochs, sizeof epochs) };
+        struct pl_verify verify = { .snapshot = f->snapshot,
+                                    .tables = &tables,
+                                    .partition_count = PARTITIONS,
+                                    .ownership = &ownership,
+                                    .found_counts = &counts,
+                                    .balances = &balances,
+                                    .sentences = &sentences };
+
+        epochs[p][0] = 1;
+        CHECK(pl_verify(&verify) == 0);
+        is_sound &= verify.faults == 0 && !verify.skips_indexes;
+    }
+    for (size_t at = 0; at < counts.len; at += sizeof(struct pl_found_count))
+        is_sound &= pl_found_count_agrees((const struct pl_found_count *)(counts.data + at), f->counters);
+    for (size_t at = 0; at < balances.len; at += sizeof(struct pl_index_balance))
+        is_sound &= pl_index_balance_is_even((const struct pl_index_balance *)(balances.data + at));
+    pl_buf_deinit(&sentences);
+    pl_buf_deinit(&counts);
+    pl_buf_deinit(&balances);
+    return is_sound;
+}
+
+/* The number of faults; their sentences are in `f` then. A restore must not miss any of them. */
 static uint64_t faults(struct fixture *f)
 {
     struct pl_buf sentences = { 0 };
@@ -180,6 +212,7 @@ static uint64_t faults(struct fixture *f)
     snprintf(f->sentences, sizeof f->sentences, "%.*s", (int)sentences.len,
              sentences.data == NULL ? "" : sentences.data);
     pl_buf_deinit(&sentences);
+    CHECK(verify.faults == 0 || !passes_by_partition(f));
     return verify.faults;
 }
 
@@ -206,6 +239,7 @@ static void what_writes_leave_is_well(void)
     put(&f, item_of(&f, long_text(p, "1"), "a", long_text(b, "1")));
     put(&f, item_of(&f, long_text(p, "2"), "a", long_text(b, "1")));
     CHECK_MSG(faults(&f) == 0, "%s", f.sentences);
+    CHECK(passes_by_partition(&f));
     end(&f);
 }
 
@@ -303,6 +337,44 @@ static void a_wrong_place_is_found(void)
     CHECK(faults(&f) == 2);
     CHECK(says(&f, "Things/ByA: an item's entry is not where it was put"));
     CHECK(says(&f, "Things/ByA: an entry that its item does not know"));
+    end(&f);
+}
+
+/* Both entries are in one partition, and have the same size. */
+static void swap_entries(struct fixture *f, const char *b)
+{
+    struct pl_item items[] = { item_of(f, "1", "a", b), item_of(f, "2", "a", b) }, contents[2];
+    struct pl_index_entry entries[2];
+
+    for (int i = 0; i < 2; i++) {
+        put(f, items[i]);
+        CHECK(pl_index_entry_of(&f->work, f->table->indexes, &items[i], &entries[i], NULL) == 0);
+        CHECK(pl_place_get(&entries[i].place, &f->view, &contents[i]) == 0);
+    }
+    CHECK(faults(f) == 0 && passes_by_partition(f));
+    for (int i = 0; i < 2; i++)
+        CHECK(pl_place_set(&entries[i].place, &f->view, &contents[1 - i], &f->scratch, &f->change) == 0);
+    apply(f);
+}
+
+static void entries_with_swapped_contents_are_found(void)
+{
+    struct fixture f;
+
+    start(&f);
+    swap_entries(&f, "b");
+    CHECK(faults(&f) == 2 && says(&f, "Things/ByA: an entry that its item does not know"));
+    end(&f);
+
+    start(&f);
+    swap_entries(&f, "list");
+    CHECK(faults(&f) == 4 && says(&f, "Things/ByA: an entry differs from its item"));
+    end(&f);
+
+    start(&f);
+    f.table->indexes[0].projection = PL_PROJECT_ALL;
+    swap_entries(&f, "b");
+    CHECK(faults(&f) == 2 && says(&f, "Things/ByA: an entry differs from its item"));
     end(&f);
 }
 
@@ -656,6 +728,7 @@ int main(void)
     RUN(a_missing_wrong_or_stray_claim_is_found);
     RUN(a_stray_missing_or_misplaced_rank_is_found);
     RUN(a_wrong_place_is_found);
+    RUN(entries_with_swapped_contents_are_found);
     RUN(a_forgotten_place_is_found);
     RUN(an_orphaned_entry_is_found);
     RUN(an_orphaned_entry_beside_the_right_one_is_found);

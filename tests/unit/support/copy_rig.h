@@ -9,6 +9,7 @@ struct pair {
     struct rig leader, newcomer;
     struct pl_snapshot *copied; /* of the leader's state */
     bool cut;                   /* nothing arrives */
+    bool is_idle;               /* the leader has no clients */
     uint64_t answers, answer_bytes;
 };
 
@@ -74,6 +75,8 @@ static inline void answer_request(struct pair *pair, struct pl_buf *answer)
 
     if (pl_shard_ask_copy(pair->newcomer.shard, &request) == 1 && !pair->cut) {
         CHECK(pl_shard_read_copy(pair->copied, &before, pl_buf_view(&request), answer) == 0);
+        if (pair->is_idle)
+            pl_state_transfer_mark_idle(answer, pl_buf_view(&request));
         CHECK(pl_shard_complete_copy(pair->leader.shard, answer) == 0);
     }
     pl_buf_deinit(&request);

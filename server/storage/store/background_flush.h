@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STORAGE_STORE_BACKGROUND_FLUSH_H
+#define PL_STORAGE_STORE_BACKGROUND_FLUSH_H
+
+#include "storage/store/state.h"
+
+#include <pthread.h>
+
+/** A flush of a state on a thread of its own, for an owner that has no workers. Set `state`, and zero the rest. */
+struct pl_background_flush {
+    struct pl_state *state;
+    pthread_t thread;
+    bool is_begun, has_thread;
+    int rc;
+};
+
+/** Wait for the last flush, freeze the active table, and begin to flush that. Fails as the next function, or with PL_ENOMEM. */
+[[nodiscard]] int pl_background_flush_begin(struct pl_background_flush *flush);
+
+/** Wait until the frozen table, if there is one, is in the store, and drop it. Fails as pl_state_flush(), and then always does. */
+int pl_background_flush_wait(struct pl_background_flush *flush);
+
+#endif
