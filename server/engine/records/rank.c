@@ -33,18 +33,27 @@ void pl_rank_append_count(struct pl_buf *record, uint8_t byte, uint32_t count)
     pl_buf_append_varint(record, count);
 }
 
-static bool take_count(struct pl_bytes *record, uint8_t *byte, uint32_t *count)
+/* Nearly all counts have one or two bytes. */
+static inline bool take_count(struct pl_bytes *record, uint8_t *byte, uint32_t *count)
 {
+    const uint8_t *data = (const uint8_t *)record->data;
     struct pl_bytes rest;
 
     if (record->len < 2)
         return false;
-    *byte = (uint8_t)record->data[0];
-    *count = (uint8_t)record->data[1];
-    rest = pl_bytes(record->data + 1, record->len - 1);
-    if (*count < 0x80)
-        rest = pl_bytes(rest.data + 1, rest.len - 1);
-    else if (!pl_bytes_take_varint(&rest, count))
+    *byte = data[0];
+    if (data[1] < 0x80) {
+        *count = data[1];
+        *record = pl_bytes(data + 2, record->len - 2);
+        return true;
+    }
+    if (record->len > 2 && data[2] > 0 && data[2] < 0x80) {
+        *count = (data[1] & 0x7Fu) | (uint32_t)data[2] << 7;
+        *record = pl_bytes(data + 3, record->len - 3);
+        return true;
+    }
+    rest = pl_bytes(data + 1, record->len - 1);
+    if (!pl_bytes_take_varint(&rest, count))
         return false;
     *record = rest;
     return true;
@@ -67,25 +76,35 @@ struct sums {
     uint64_t less, equal, all;
 };
 
+static int add_counts(struct pl_bytes record, uint8_t wanted, struct sums *out)
+{
+    struct sums sums = { 0 };
+    uint32_t count;
+    uint8_t byte;
+
+    while (take_count(&record, &byte, &count)) {
+        if (byte < wanted)
+            sums.less += count;
+        else if (byte == wanted)
+            sums.equal += count;
+        sums.all += count;
+    }
+    *out = sums;
+    return record.len == 0 ? 0 : PL_ECORRUPT;
+}
+
 static int add_up(const struct pl_write_view *view, struct pl_bytes bound, size_t len, struct sums *out)
 {
-    uint8_t wanted = len < bound.len ? (uint8_t)bound.data[len] : 0, byte;
+    uint8_t wanted = len < bound.len ? (uint8_t)bound.data[len] : 0;
     struct pl_bytes record;
     struct pl_key key;
-    uint32_t count;
     int rc;
 
     pl_rank_key(bound, len, &key);
     rc = get_record(view, &key, &record);
     if (rc != 0)
         return rc;
-    *out = (struct sums){ 0 };
-    while (take_count(&record, &byte, &count)) {
-        out->less += byte < wanted ? count : 0;
-        out->equal += byte == wanted ? count : 0;
-        out->all += count;
-    }
-    return record.len == 0 ? 0 : PL_ECORRUPT;
+    return add_counts(record, wanted, out);
 }
 
 /* A positive number ends with the byte 00, and so comes before all that have more digits. A negative one comes after them. */

@@ -133,13 +133,15 @@ void pl_expr_lexer_stretch(struct pl_expr_lexer *lexer, size_t len)
 
 bool pl_expr_token_is_sign(struct pl_expr_token of, const char *sign)
 {
-    return of.kind == PL_EXPR_TOKEN_SIGN && pl_bytes_equal(of.text, pl_str(sign));
+    return of.kind == PL_EXPR_TOKEN_SIGN && of.text.data[0] == sign[0] &&
+           pl_bytes_equal(of.text, pl_str(sign));
 }
 
+/* Most words differ from the keyword in their first letter, which 0x20 turns into lower case. */
 bool pl_expr_token_is_keyword(struct pl_expr_token of, const char *keyword)
 {
-    return of.kind == PL_EXPR_TOKEN_WORD && of.text.len == strlen(keyword) &&
-           strncasecmp(of.text.data, keyword, of.text.len) == 0;
+    return of.kind == PL_EXPR_TOKEN_WORD && (of.text.data[0] | 0x20) == (keyword[0] | 0x20) &&
+           of.text.len == strlen(keyword) && strncasecmp(of.text.data, keyword, of.text.len) == 0;
 }
 
 static size_t string_end(struct pl_bytes text, size_t at)
