@@ -154,7 +154,10 @@ export class Ways {
     await until("the founder leads", () => ask(founder, 'GET Rows {"Id":0} CONSISTENT').catch(() => false));
     return this.place.seconds(async () => {
       await this.#serve(this.place.cap, this.data, "--peer", own, "--join", other);
-      await until("the new node has its copy", async () => (await ask(founder, "RING")).groups[0].followers.length > 0, PATIENCE_MS);
+      await until("the new node has its copy", async () => {
+        const { nodes } = await ask(founder, "NODES");
+        return nodes.length === 2 && nodes.every((/** @type {{ state: string }} */ { state }) => state === "up");
+      }, PATIENCE_MS);
     });
   }
 
