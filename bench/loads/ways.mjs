@@ -155,7 +155,7 @@ export class Ways {
     return this.place.seconds(async () => {
       await this.#serve(this.place.cap, this.data, "--peer", own, "--join", other);
       await until("the new node has its copy", async () => {
-        const { nodes } = await ask(founder, "NODES");
+        const nodes = await ask(founder, "NODES");
         return nodes.length === 2 && nodes.every((/** @type {{ state: string }} */ { state }) => state === "up");
       }, PATIENCE_MS);
     });

@@ -54,14 +54,14 @@ describe("a direct fill #direct", function()
 
   it("leaves all or nothing after a power loss #long", function()
     local tools = os.getenv "PL_BUILD" .. "/tests/crash"
-    at:run(("ASAN_OPTIONS=verify_asan_link_order=0 LD_PRELOAD=%s/recorder.so PL_RECORD_DIR=$PWD/data PL_RECORD_TRACE=$PWD/trace %s")
-      :format(tools, IMPORT:gsub("data Things", "$PWD/data Things")))
+    at:run(([[ASAN_OPTIONS=verify_asan_link_order=0 LD_PRELOAD=%s/recorder.so PL_RECORD_DIR=$PWD/data \
+      PL_RECORD_TRACE=$PWD/trace perilune import --data $PWD/data Things rows]]):format(tools))
     at:write("judge", [[set -e
       rm -rf copy restored; perilune backup --data "$PL_IMAGE" copy 2>/dev/null
       jq -c '[.tables[].items] | sort' copy/manifest.json >>counts
       ! perilune restore copy restored 2>&1 | grep faults]])
-    at:run(("%s/powerloss --trace trace --root $PWD/data --initial before --image $PWD/image --images 60 --at-each-sync on -- bash judge")
-      :format(tools))
+    at:run(tools .. [[/powerloss --trace trace --root $PWD/data --initial before --image $PWD/image \
+      --images 60 --at-each-sync on -- bash judge]])
     assert.are.equal(("[0,50]\n[50,%d]\n"):format(COUNT), at:run "sort -u counts")
   end)
 
