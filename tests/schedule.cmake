@@ -82,7 +82,7 @@ pl_schedule(lua/cluster/upgrade_outdated_spec WEIGHT 10 SECONDS 200 DEADLINE 180
 pl_schedule(lua/repository/rocks_spec GROUPS quick extended)
 
 # Tests in C that start threads.
-pl_schedule(unit/base/sleeper_test unit/model/allowance_test GROUPS core quick threads)
+pl_schedule(unit/base/sleeper_test unit/base/sorter_test unit/model/allowance_test GROUPS core quick threads)
 pl_schedule(unit/storage/store_test unit/storage/journal_threads_test unit/storage/state_threads_test
             unit/node/hot_keys_test unit/node/node_member_test unit/node/node_test unit/node/node_threads_test
             unit/node/replica_set_test unit/daemon/node_peers_test unit/daemon/peers_test unit/daemon/peers_strangers_test

@@ -2,6 +2,7 @@
 #include "base/sorter.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
@@ -12,8 +13,9 @@ constexpr size_t WRITE_BYTES = 256 << 10;
 constexpr size_t READ_BYTES_MIN = 32 << 10;
 constexpr size_t READ_BYTES_MAX = 256 << 10;
 constexpr size_t MERGE_BYTES_MAX = 64 << 20;
-constexpr uint64_t CACHED_BYTES =
-    16 << 20; /* of the file's end. More would only push other data out of the page cache */
+constexpr size_t THREAD_BYTES_MIN = 1 << 20; /* of a run that is worth a thread */
+/* Of the file's end. More would only push other data out of the page cache. */
+constexpr uint64_t CACHED_BYTES = 16 << 20;
 constexpr uint64_t DISK_DIVISOR = 3;
 constexpr size_t PREFETCH_AHEAD = 8;
 
@@ -36,13 +38,28 @@ struct run {
     struct pl_sorted head;
 };
 
+/* Records in the order in which they were added. Sorting moves only their slots. */
+struct batch {
+    struct pl_buf records, slots;
+    size_t largest_bytes;
+};
+
+/* A batch that is being sorted and written, while the next one is filled. */
+struct spill {
+    struct batch batch;
+    struct run run;
+    int fd;
+    bool is_written, has_thread;
+    pthread_t thread;
+};
+
 struct pl_sorter {
     struct pl_sorter_options options;
     uint64_t count;
     bool is_full, is_merging;
 
-    struct pl_buf records, slots; /* of the run that is in memory */
-    size_t largest_bytes;         /* of its records */
+    struct batch batch;
+    struct spill spill;
 
     int fd; /* -1: there is no file */
     uint64_t file_bytes;
@@ -68,16 +85,30 @@ static struct run *runs_of(const struct pl_sorter *sorter, size_t *count)
     return (struct run *)sorter->runs.data;
 }
 
+static void free_batch(struct batch *batch)
+{
+    pl_buf_deinit(&batch->records);
+    pl_buf_deinit(&batch->slots);
+}
+
+static void join(struct spill *spill)
+{
+    if (spill->has_thread)
+        pthread_join(spill->thread, NULL);
+    spill->has_thread = false;
+}
+
 static void empty(struct pl_sorter *sorter)
 {
     size_t count;
     struct run *runs = runs_of(sorter, &count);
 
+    join(&sorter->spill);
     for (size_t i = 0; i < count; i++)
         pl_buf_deinit(&runs[i].buffer);
     pl_buf_deinit(&sorter->runs);
-    pl_buf_deinit(&sorter->records);
-    pl_buf_deinit(&sorter->slots);
+    free_batch(&sorter->batch);
+    free_batch(&sorter->spill.batch);
     free(sorter->heap);
     if (sorter->fd >= 0)
         close(sorter->fd);
@@ -133,19 +164,40 @@ static int compare_slots(const void *left, const void *right, void *state)
     return order != 0 ? order : a->offset < b->offset ? -1 : 1;
 }
 
-static struct slot *slots_of(const struct pl_sorter *sorter, size_t *count)
+static struct slot *slots_of(const struct batch *batch, size_t *count)
 {
-    *count = sorter->slots.len / sizeof(struct slot);
-    return (struct slot *)sorter->slots.data;
+    *count = batch->slots.len / sizeof(struct slot);
+    return (struct slot *)batch->slots.data;
 }
 
-static void sort_memory(struct pl_sorter *sorter)
+static void sort_batch(struct batch *batch)
 {
     size_t count;
-    struct slot *slots = slots_of(sorter, &count);
+    struct slot *slots = slots_of(batch, &count);
 
     if (count > 0)
-        qsort_r(slots, count, sizeof *slots, compare_slots, sorter->records.data);
+        qsort_r(slots, count, sizeof *slots, compare_slots, batch->records.data);
+}
+
+static int add_to_batch(struct batch *batch, struct pl_sorted record)
+{
+    struct header header = { 0, (uint32_t)record.key.len, (uint32_t)record.value.len, record.order };
+    struct slot slot = { record.order, batch->records.len };
+
+    pl_buf_append(&batch->slots, &slot, sizeof slot);
+    pl_buf_append(&batch->records, &header, sizeof header);
+    pl_buf_append_bytes(&batch->records, record.key);
+    pl_buf_append_bytes(&batch->records, record.value);
+    batch->largest_bytes = MAX(batch->largest_bytes, size_of(record));
+    return pl_buf_status(&batch->slots) != 0 ? PL_ENOMEM : pl_buf_status(&batch->records);
+}
+
+static void swap_batches(struct pl_sorter *sorter)
+{
+    struct batch batch = sorter->batch;
+
+    sorter->batch = sorter->spill.batch;
+    sorter->spill.batch = batch;
 }
 
 /* ---- writing runs ----------------------------------------------------------------------------------- */
@@ -167,85 +219,121 @@ static bool has_room(struct pl_sorter *sorter)
 {
     if (sorter->fd < 0)
         sorter->fd = open(sorter->options.folder, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
-    return sorter->fd >= 0 && sorter->merge_bytes + sorter->largest_bytes <= MERGE_BYTES_MAX &&
-           sorter->file_bytes + sorter->records.len <=
+    return sorter->fd >= 0 && sorter->merge_bytes + sorter->batch.largest_bytes <= MERGE_BYTES_MAX &&
+           sorter->file_bytes + sorter->batch.records.len <=
                (sorter->file_bytes + free_bytes(sorter)) / DISK_DIVISOR;
 }
 
-static bool write_out(const struct pl_sorter *sorter, struct pl_buf *pending, struct run *run)
+static bool write_out(struct spill *spill, struct pl_buf *pending)
 {
-    bool is_written = pl_buf_status(pending) == 0 && pwrite(sorter->fd, pending->data, pending->len,
-                                                            (off_t)run->end) == (ssize_t)pending->len;
+    bool is_written = pl_buf_status(pending) == 0 && pwrite(spill->fd, pending->data, pending->len,
+                                                            (off_t)spill->run.end) == (ssize_t)pending->len;
 
-    run->end += pending->len;
+    spill->run.end += pending->len;
     pl_buf_clear(pending);
     return is_written;
 }
 
-static bool write_run(const struct pl_sorter *sorter, struct run *run)
+static bool write_run(struct spill *spill)
 {
     struct pl_buf pending = { 0 };
+    char *records = spill->batch.records.data;
     size_t count;
-    const struct slot *slots = slots_of(sorter, &count);
+    const struct slot *slots = slots_of(&spill->batch, &count);
     bool is_written = true;
 
     for (size_t i = 0; i < count && is_written; i++) {
-        char *record = sorter->records.data + slots[i].offset;
+        char *record = records + slots[i].offset;
         size_t len = size_of(record_at(record));
 
-        __builtin_prefetch(sorter->records.data + slots[MIN(i + PREFETCH_AHEAD, count - 1)].offset);
+        __builtin_prefetch(records + slots[MIN(i + PREFETCH_AHEAD, count - 1)].offset);
         ((struct header *)record)->checksum = checksum_of(record, len);
         pl_buf_append(&pending, record, len);
         if (pending.len >= WRITE_BYTES || i + 1 == count)
-            is_written = write_out(sorter, &pending, run);
+            is_written = write_out(spill, &pending);
     }
     pl_buf_deinit(&pending);
     return is_written;
 }
 
 /* Pages that go out steadily hold up nobody's sync. Neither call waits, and their failures cost only time. */
-static void write_behind(const struct pl_sorter *sorter, const struct run *run)
+static void write_behind(int fd, const struct run *run)
 {
-    (void)sync_file_range(sorter->fd, (off_t)run->at, (off_t)(run->end - run->at), SYNC_FILE_RANGE_WRITE);
+    (void)sync_file_range(fd, (off_t)run->at, (off_t)(run->end - run->at), SYNC_FILE_RANGE_WRITE);
     if (run->at > CACHED_BYTES)
-        (void)posix_fadvise(sorter->fd, 0, (off_t)(run->at - CACHED_BYTES), POSIX_FADV_DONTNEED);
+        (void)posix_fadvise(fd, 0, (off_t)(run->at - CACHED_BYTES), POSIX_FADV_DONTNEED);
 }
 
-/* False: the records stay in memory. */
-static bool spill(struct pl_sorter *sorter)
+static void *run_spill(void *state)
 {
-    struct run run = { .at = sorter->file_bytes, .end = sorter->file_bytes };
+    struct spill *spill = state;
 
-    if (!has_room(sorter) || pl_buf_reserve(&sorter->runs, sizeof run) == NULL)
-        return false;
-    sort_memory(sorter);
-    if (!write_run(sorter, &run))
-        return false;
-    write_behind(sorter, &run);
-    pl_buf_append(&sorter->runs, &run, sizeof run);
-    sorter->file_bytes = run.end;
-    sorter->merge_bytes += MAX(sorter->largest_bytes, READ_BYTES_MIN);
-    sorter->records.len = sorter->slots.len = sorter->largest_bytes = 0;
-    return true;
+    sort_batch(&spill->batch);
+    spill->is_written = write_run(spill);
+    if (spill->is_written)
+        write_behind(spill->fd, &spill->run);
+    return NULL;
+}
+
+static void begin_spill(struct pl_sorter *sorter)
+{
+    struct spill *spill = &sorter->spill;
+
+    swap_batches(sorter);
+    spill->fd = sorter->fd;
+    spill->run = (struct run){ .at = sorter->file_bytes, .end = sorter->file_bytes };
+    spill->has_thread = spill->batch.records.len >= THREAD_BYTES_MIN &&
+                        pthread_create(&spill->thread, NULL, run_spill, spill) == 0;
+    if (!spill->has_thread)
+        run_spill(spill);
+}
+
+/* The records that could not be written stay in memory, before the later ones. */
+static int take_back(struct pl_sorter *sorter)
+{
+    const struct pl_buf *later = &sorter->spill.batch.records;
+    int rc = 0;
+
+    swap_batches(sorter);
+    for (size_t at = 0; at < later->len && rc == 0; at += size_of(record_at(later->data + at)))
+        rc = add_to_batch(&sorter->batch, record_at(later->data + at));
+    sorter->is_full = true;
+    return rc;
+}
+
+static int end_spill(struct pl_sorter *sorter)
+{
+    struct spill *spill = &sorter->spill;
+    int rc;
+
+    if (spill->batch.records.len == 0)
+        return 0;
+    join(spill);
+    if (spill->is_written) {
+        pl_buf_append(&sorter->runs, &spill->run, sizeof spill->run);
+        sorter->file_bytes = spill->run.end;
+        sorter->merge_bytes += MAX(spill->batch.largest_bytes, READ_BYTES_MIN);
+    }
+    rc = spill->is_written ? pl_buf_status(&sorter->runs) : take_back(sorter);
+    spill->batch.records.len = spill->batch.slots.len = spill->batch.largest_bytes = 0;
+    return rc;
 }
 
 int pl_sorter_add(struct pl_sorter *sorter, struct pl_sorted record)
 {
-    struct header header = { 0, (uint32_t)record.key.len, (uint32_t)record.value.len, record.order };
-    struct slot slot = { record.order, sorter->records.len };
+    int rc;
 
     PL_ASSERT(!sorter->is_merging);
-    pl_buf_append(&sorter->slots, &slot, sizeof slot);
-    pl_buf_append(&sorter->records, &header, sizeof header);
-    pl_buf_append_bytes(&sorter->records, record.key);
-    pl_buf_append_bytes(&sorter->records, record.value);
-    if (pl_buf_status(&sorter->slots) != 0 || pl_buf_status(&sorter->records) != 0)
-        return PL_ENOMEM;
+    rc = add_to_batch(&sorter->batch, record);
     sorter->count++;
-    sorter->largest_bytes = MAX(sorter->largest_bytes, size_of(record));
-    if (!sorter->is_full && sorter->records.len + sorter->slots.len >= sorter->options.memory_bytes)
-        sorter->is_full = !spill(sorter);
-    return 0;
+    if (rc != 0 || sorter->is_full ||
+        sorter->batch.records.len + sorter->batch.slots.len < sorter->options.memory_bytes)
+        return rc;
+    rc = end_spill(sorter);
+    sorter->is_full = sorter->is_full || !has_room(sorter);
+    if (rc == 0 && !sorter->is_full)
+        begin_spill(sorter);
+    return rc;
 }
 
 /* ---- reading runs ----------------------------------------------------------------------------------- */
@@ -308,13 +396,13 @@ static int advance_in_file(const struct pl_sorter *sorter, struct run *run)
 static int advance(struct pl_sorter *sorter, struct run *run)
 {
     size_t count;
-    const struct slot *slots = slots_of(sorter, &count);
+    const struct slot *slots = slots_of(&sorter->batch, &count);
 
     if (run != &sorter->last_run)
         return advance_in_file(sorter, run);
     if (run->taken == count)
         return 0;
-    run->head = record_at(sorter->records.data + slots[run->taken++].offset);
+    run->head = record_at(sorter->batch.records.data + slots[run->taken++].offset);
     return 1;
 }
 
@@ -348,9 +436,13 @@ static void sift_down(struct pl_sorter *sorter, size_t at)
 
 static int begin_merge(struct pl_sorter *sorter)
 {
+    int rc = end_spill(sorter);
     size_t count;
     struct run *runs = runs_of(sorter, &count);
 
+    if (rc != 0)
+        return rc;
+    free_batch(&sorter->spill.batch);
     sorter->is_merging = true;
     sorter->heap = calloc(count + 1, sizeof(struct run *));
     if (sorter->heap == NULL)
@@ -360,12 +452,12 @@ static int begin_merge(struct pl_sorter *sorter)
         (void)posix_fadvise(sorter->fd, 0, 0, POSIX_FADV_RANDOM);
     for (size_t i = 0; i < count; i++)
         read_ahead(sorter, &runs[i]);
-    sort_memory(sorter);
+    sort_batch(&sorter->batch);
     sorter->last_run.end = UINT64_MAX;
     for (size_t i = 0; i <= count; i++) {
         struct run *run = i < count ? &runs[i] : &sorter->last_run;
-        int rc = advance(sorter, run);
 
+        rc = advance(sorter, run);
         if (rc < 0)
             return rc;
         if (rc == 1)

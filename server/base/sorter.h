@@ -13,13 +13,13 @@
  *
  * The file has no name, so nobody else can open it, and it goes with the process. It takes at most a third of its disk's free
  * space. Without room, or if the file cannot be written, the sorter is *full*, which is no failure: its user takes the records
- * out, and goes on with the next *portion*. One thread at a time may use a sorter.
+ * out, and goes on with the next *portion*. One thread at a time may use a sorter. A large run is sorted and written by a thread of its own.
  */
 struct pl_sorter;
 
 struct pl_sorter_options {
     const char *folder;     /* for the file; outlives the sorter */
-    size_t memory_bytes;    /* of one run. A merge takes up to 64 MiB, depending on the number of runs */
+    size_t memory_bytes;    /* of one run, of which it holds two. A merge takes up to 64 MiB, depending on the number of runs */
     uint64_t reserve_bytes; /* of the disk's free space, which do not count as free */
 };
 

@@ -79,6 +79,7 @@ static void records_come_in_order_and_equal_ones_keep_theirs(void)
 
     CHECK(sort_in_portions((struct pl_sorter_options){ dir.path, 1 << 30 }, 5000) == 1);
     CHECK(sort_in_portions((struct pl_sorter_options){ dir.path, 20000 }, 20000) == 1);
+    CHECK(sort_in_portions((struct pl_sorter_options){ dir.path, 2 << 20 }, 200000) == 1); /* with threads */
     CHECK(sort_in_portions((struct pl_sorter_options){ dir.path, 1 }, 5000) >
           1); /* too many runs for one merge */
     scratch_dir_remove(&dir);
@@ -94,6 +95,7 @@ static void without_room_it_sorts_what_fits_into_memory(void)
     signal(SIGXFSZ, SIG_IGN);
     CHECK(getrlimit(RLIMIT_FSIZE, &before) == 0 && setrlimit(RLIMIT_FSIZE, &small) == 0);
     CHECK(sort_in_portions((struct pl_sorter_options){ dir.path, 20000 }, 20000) > 1);
+    CHECK(sort_in_portions((struct pl_sorter_options){ dir.path, 2 << 20 }, 200000) > 1);
     CHECK(setrlimit(RLIMIT_FSIZE, &before) == 0);
     scratch_dir_remove(&dir);
 }
