@@ -310,7 +310,7 @@ struct pl_asked {
 
 /** How far a backfill has come. A global index is filled in portions, whose entries are first sorted and then stored. */
 struct pl_fill_progress {
-    enum pl_fill_phase { PL_FILL_WALKING, PL_FILL_SORTING, PL_FILL_STORING, PL_FILL_AWAITING_GROUPS } phase;
+    enum pl_fill_phase { PL_FILL_WALKING, PL_FILL_SORTING, PL_FILL_STORING, PL_FILL_ENDED } phase;
     uint64_t items_read;
     uint64_t items_done; /* whose entries are stored. Within a portion, this is an estimate */
 };

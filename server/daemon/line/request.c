@@ -282,6 +282,21 @@ static void resume(struct pl_operation *op)
     operation_done(op);
 }
 
+/* Only a leader knows how far its backfill has come. Without one, any replica can still describe the table. */
+static bool describes_backfill(const struct pl_request *request)
+{
+    const struct pl_role *role = request->loop->role;
+    bool has_leader = role != NULL && pl_role_leader(role).node != 0;
+    const struct pl_tables *tables = has_leader ? pl_loop_tables(request->loop) : NULL;
+    const struct pl_table *table =
+        tables == NULL ? NULL : pl_tables_find(tables, request->op.asked.table_name);
+
+    for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
+        if (pl_index_fill_id(&table->indexes[i]) != 0)
+            return true;
+    return false;
+}
+
 /* The pages of a COUNT are read where the data is, and it goes on as it has begun. */
 static inline enum pl_forward_form form_of(struct pl_request *request)
 {
@@ -290,6 +305,8 @@ static inline enum pl_forward_form form_of(struct pl_request *request)
 
     if (is_verb(request, PL_VERB_COUNT))
         rules |= PL_FORWARD_AS_BYTES | (request->pages.scanned > 0 ? PL_FORWARD_NO_LEGS : 0);
+    if (request->op.name == PL_OP_DESCRIBE)
+        request->op.asked.consistent = describes_backfill(request);
     return pl_forward_choose(request->loop, &request->op, rules);
 }
 

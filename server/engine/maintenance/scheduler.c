@@ -43,6 +43,7 @@ struct pl_maintenance {
     bool is_pending; /* the catalog may ask for background work */
     struct pl_finished finished;
     uint64_t finished_fills; /* as in the stats */
+    uint32_t activated_id;   /* likewise */
     struct pl_stopped_fills stopped;
     bool has_finished;         /* all that the catalog asks for */
     uint64_t background_batch; /* the next step waits until this batch is applied */
@@ -201,6 +202,8 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
         rc = PL_STEP_CONTINUES;
     if (rc == PL_STEP_FINISHES && writer->shares_catalog)
         rc = note_finished(m);
+    else if (rc == PL_STEP_FINISHES && m->background == PL_BACKGROUND_FILLING)
+        m->activated_id = m->backfill.fill_id;
     /* An index whose module was removed waits for it, but must not hold up the others. */
     if (rc == PL_STEP_FINISHES || rc == PL_ESCRIPT) {
         end_background_work(m);
@@ -486,6 +489,7 @@ struct pl_maintenance_stats pl_maintenance_stats(const struct pl_maintenance *m)
                                       .background_done = is_filling ? m->backfill.walk.done : m->cleanup.done,
                                       .fill = pl_backfill_progress(&m->backfill),
                                       .finished_fills = m->finished_fills,
+                                      .activated_id = m->activated_id,
                                       .expired = m->reaper.expired,
                                       .expiry_lag_ms = m->reaper.last_lag_ms };
 }

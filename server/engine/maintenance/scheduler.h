@@ -48,6 +48,7 @@ struct pl_maintenance_stats {
     uint32_t background_id;   /* of the index or expiries being filled, or of the keyspace being deleted */
     uint64_t background_done; /* items or records so far */
     struct pl_fill_progress fill;
+    uint32_t activated_id; /* of the last backfill that has ended. Readers may not have the new catalog yet */
     uint64_t
         finished_fills; /* a bit for the id, modulo 64, of each backfill that only other groups have yet to finish */
     uint64_t expired; /* items deleted since the start */

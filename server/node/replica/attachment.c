@@ -80,8 +80,9 @@ static struct pl_fill_progress router_filled(void *state, uint32_t id)
 
     if (stats.background == PL_BACKGROUND_FILLING && stats.background_id == id)
         return stats.fill;
-    return (struct pl_fill_progress){ (stats.finished_fills >> id % 64 & 1) != 0 ? PL_FILL_AWAITING_GROUPS
-                                                                                 : PL_FILL_WALKING };
+    if (stats.activated_id == id || (stats.finished_fills >> id % 64 & 1) != 0)
+        return (struct pl_fill_progress){ PL_FILL_ENDED };
+    return (struct pl_fill_progress){ PL_FILL_WALKING };
 }
 
 static int router_metrics(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out)

@@ -36,7 +36,7 @@ static void measure_fill(const struct pl_router *router, struct pl_span span, ui
     if (fill_id == 0 || callbacks->filled == NULL)
         return;
     fill = callbacks->filled(callbacks->state, fill_id);
-    if (fill.phase == PL_FILL_AWAITING_GROUPS) {
+    if (fill.phase == PL_FILL_ENDED) {
         out[PL_ITEMS_DONE].items = out[PL_ITEMS_READ].items = item_count;
     } else if (has_first_partition(router, span)) {
         out[PL_ITEMS_DONE].items = (int64_t)fill.items_done;
