@@ -117,7 +117,11 @@ describe("perilune node #threads", function()
     for _, name in ipairs { "n1", "n2", "n3" } do start(name) end
     assert.are.equal(78, cluster.wait_for_end "n3")
     cluster.wait_for("n3", "n3" .. REMOVED) -- the others do not refuse it: it reads that in their ring
-    for _, name in ipairs { "n1", "n2" } do assert.are.same({ "n1", "n2" }, cluster.ask(name, "RING").nodes) end
+    for _, name in ipairs { "n1", "n2" } do
+      local names = cluster.ask(name, "RING").nodes
+      table.sort(names) -- the leader lists itself first, and either may lead
+      assert.are.same({ "n1", "n2" }, names)
+    end
     cluster.wait_for_list "2 nodes"
     must 'PUT Things {"P":"1"}'
   end)
