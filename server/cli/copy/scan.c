@@ -14,14 +14,15 @@
 constexpr size_t PAGE_ITEMS_MAX = 5000;
 constexpr uint64_t STEP_MS = 1000;
 constexpr uint64_t SORTED_STEP_MS = 60000;
-constexpr uint64_t UNSORTED_BYTES =
-    64 << 20; /* a small table gains nothing, and shows its progress sooner without it */
+/* A small table gains nothing from sorting, and shows its progress sooner without it. */
+constexpr uint64_t UNSORTED_BYTES = 64 << 20;
 constexpr size_t RUN_BYTES = 16 << 20;
 constexpr size_t SLICE_BYTES = 4 << 20;
 
 /* One page of each segment. The first list then gets the rows of all. */
 struct pages {
     struct pl_copy_rows of_segments[PL_COPY_SEGMENTS_MAX];
+    struct pl_bytes last_keys[PL_COPY_SEGMENTS_MAX]; /* in the arenas of those lists */
 };
 
 struct scan {
@@ -79,25 +80,33 @@ static int scan_segment(void *state, size_t index, struct pl_copy_worker *worker
 {
     struct scan *scan = state;
     struct pl_copy_table *table = scan->table;
-    struct pl_copy_segment *segment = &table->segments[index];
+    struct pl_copy_rows *page = &scan->pages->of_segments[index];
     struct pl_copy_client *client = &worker->clients[scan->side];
     size_t rate = table->copy->options.rate;
     size_t limit = rate == 0 ? PAGE_ITEMS_MAX : MIN(howmany(rate, table->segment_count), PAGE_ITEMS_MAX);
     int rc;
 
-    if (segment->is_finished)
+    if (table->segments[index].is_finished)
         return 0;
     rc = request_page(scan, index, limit, client, why);
     if (rc != 0)
         return rc;
-    pl_buf_clear(&segment->last_key);
-    pl_buf_append_bytes(&segment->last_key, pl_copy_client_member(client, "LastEvaluatedKey"));
-    segment->is_finished = segment->last_key.len <= strlen("{}");
-    return segment->last_key.failed ? PL_ENOMEM
-                                    : read_page(scan, client, &scan->pages->of_segments[index], why);
+    scan->pages->last_keys[index] =
+        pl_arena_copy(&page->arena, pl_copy_client_member(client, "LastEvaluatedKey"));
+    return scan->pages->last_keys[index].data == NULL ? PL_ENOMEM : read_page(scan, client, page, why);
 }
 
-/* Sets `rc` and `why`. */
+static int advance(struct pl_copy_segment *segment, struct pl_bytes last_key)
+{
+    if (segment->is_finished)
+        return 0;
+    pl_buf_clear(&segment->last_key);
+    pl_buf_append_bytes(&segment->last_key, last_key);
+    segment->is_finished = last_key.len <= strlen("{}");
+    return pl_buf_status(&segment->last_key);
+}
+
+/* Sets `rc` and `why`. If one request fails, no segment advances. */
 static void *read_pages(void *state)
 {
     struct scan *scan = state;
@@ -109,6 +118,8 @@ static void *read_pages(void *state)
     for (size_t i = 1; i < table->segment_count; i++)
         for (size_t at = 0; at < lists[i].count && scan->rc == 0; at++)
             scan->rc = pl_copy_rows_add(&lists[0], &lists[i].all[at]);
+    for (size_t i = 0; i < table->segment_count && scan->rc == 0; i++)
+        scan->rc = advance(&table->segments[i], scan->pages->last_keys[i]);
     return NULL;
 }
 
@@ -293,6 +304,8 @@ static int read_ahead(struct scan *scan, struct pl_sorter *sorter, pl_copy_rows_
             scan->workers->is_stopping = true;
         if (goes_on)
             pthread_join(reader, NULL);
+        /* After an interruption the step ends well, so that its progress is saved. The next one fails. */
+        goes_on = goes_on && scan->rc != PL_ECANCELLED;
         empty_pages(read);
     }
     empty_pages(scan->pages);
