@@ -3,6 +3,7 @@
 
 #include "base/sorter.h"
 #include "cli/client/json_member.h"
+#include "cli/copy/progress_file.h"
 #include "cli/copy/report.h"
 #include "cli/format/file.h"
 #include "cli/transfer/progress.h"
@@ -106,7 +107,7 @@ static int advance(struct pl_copy_segment *segment, struct pl_bytes last_key)
     return pl_buf_status(&segment->last_key);
 }
 
-/* Sets `rc` and `why`. If one request fails, no segment advances. */
+/* Sets `rc` and `why`, and only reads the segments. */
 static void *read_pages(void *state)
 {
     struct scan *scan = state;
@@ -118,16 +119,19 @@ static void *read_pages(void *state)
     for (size_t i = 1; i < table->segment_count; i++)
         for (size_t at = 0; at < lists[i].count && scan->rc == 0; at++)
             scan->rc = pl_copy_rows_add(&lists[0], &lists[i].all[at]);
-    for (size_t i = 0; i < table->segment_count && scan->rc == 0; i++)
-        scan->rc = advance(&table->segments[i], scan->pages->last_keys[i]);
     return NULL;
 }
 
-static int result_of(const struct scan *scan, struct pl_reason *why)
+/* Move the segments past the pages that were read. */
+static int accept_pages(const struct scan *scan, struct pl_reason *why)
 {
-    if (scan->rc != 0)
+    int rc = scan->rc;
+
+    if (rc != 0)
         *why = scan->why;
-    return scan->rc;
+    for (size_t i = 0; i < scan->table->segment_count && rc == 0; i++)
+        rc = advance(&scan->table->segments[i], scan->pages->last_keys[i]);
+    return rc;
 }
 
 static void empty_pages(struct pages *pages)
@@ -154,7 +158,9 @@ int pl_copy_scan_pages(struct pl_copy_table *table, enum pl_copy_side side, pl_c
     int rc;
 
     read_pages(&scan);
-    rc = scan.rc != 0 ? result_of(&scan, why) : consume_rows(&scan, pages.of_segments, consume, why);
+    rc = accept_pages(&scan, why);
+    if (rc == 0)
+        rc = consume_rows(&scan, pages.of_segments, consume, why);
     empty_pages(&pages);
     return rc;
 }
@@ -291,7 +297,7 @@ static int read_ahead(struct scan *scan, struct pl_sorter *sorter, pl_copy_rows_
 
     scan->pages = &both[0];
     read_pages(scan);
-    while (goes_on && rc == 0 && (rc = result_of(scan, why)) == 0) {
+    while (goes_on && rc == 0 && (rc = accept_pages(scan, why)) == 0) {
         struct pages *read = scan->pages;
         pthread_t reader;
 
@@ -300,15 +306,16 @@ static int read_ahead(struct scan *scan, struct pl_sorter *sorter, pl_copy_rows_
                   (sorter == NULL || !pl_sorter_is_full(sorter)) &&
                   pthread_create(&reader, NULL, read_pages, scan) == 0;
         rc = pass_on(scan, read->of_segments, sorter, consume, why);
+        if (goes_on && rc == 0 && sorter == NULL)
+            rc = pl_copy_progress_save(scan->table->copy, why);
         if (goes_on && rc != 0)
             scan->workers->is_stopping = true;
         if (goes_on)
             pthread_join(reader, NULL);
-        /* After an interruption the step ends well, so that its progress is saved. The next one fails. */
-        goes_on = goes_on && scan->rc != PL_ECANCELLED;
         empty_pages(read);
     }
     empty_pages(scan->pages);
+    scan->pages = NULL;
     return rc;
 }
 

@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { must } from "../cluster/cache_origin.js";
 import { startNode } from "../lib/server.js";
 import { eventually } from "../lib/wait.js";
@@ -76,7 +77,8 @@ describe("a restored side", { concurrency: 4 }, () => {
   test("is noticed by a scan that resumes", async (t) => {
     await create(server, "Halved", items(40));
     const source = await startProxy(t, server, {
-      Scan: (input, forward) => (source.count("Scan") === 2 ? new Promise(() => {}) : forward({ ...input, Limit: 20 })),
+      // After a second, a copy saves its position before it asks for the next page.
+      Scan: (input, forward) => (source.count("Scan") === 2 ? new Promise(() => {}) : sleep(1100).then(() => forward({ ...input, Limit: 20 }))),
     });
     const words = "--segments 1 --progress halved Halved=Half";
     await (await start(source, server, words).until(() => source.count("Scan") === 2)).kill();
