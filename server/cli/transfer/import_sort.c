@@ -118,7 +118,7 @@ static uint32_t order_of(const struct pl_import_sort *sort)
 
 static int send_rows(struct pl_import_sort *sort, uint64_t done_count, struct pl_reason *why)
 {
-    struct pl_seen_key key;
+    struct pl_seen_key key = {};
     struct pl_row row;
     int rc = 0;
 
