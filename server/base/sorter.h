@@ -18,8 +18,9 @@
 struct pl_sorter;
 
 struct pl_sorter_options {
-    const char *folder;     /* for the file; outlives the sorter */
-    size_t memory_bytes;    /* of one run, of which it holds two. A merge takes up to 64 MiB, depending on the number of runs */
+    const char *folder; /* for the file; outlives the sorter */
+    size_t
+        memory_bytes; /* of one run, of which it holds two. A merge takes up to 64 MiB, depending on the number of runs */
     uint64_t reserve_bytes; /* of the disk's free space, which do not count as free */
 };
 
