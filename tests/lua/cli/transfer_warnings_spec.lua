@@ -26,9 +26,9 @@ describe("a transfer #direct", function()
       at:run("perilune backup $AT saved && perilune restore $AT --table Things --as Live saved", "restored 300 items"))
     assert.are.equal(at:items "Things/ByV", at:items "Live/ByV")
     at:stop()
-    at:run("perilune restore --data data --table Things --as Offline saved", "until a server has backfilled them")
+    at:run("perilune restore --data data --table Things --as Offline saved", "restored 300 items")
     at:serve "data"
-    wait_for_indexes "Offline"
+    assert.does_not.match("backfilling", at:ask "DESCRIBE Offline")
     for _, copy in ipairs { "Live", "Offline" } do
       for _, index in ipairs { "", "/ByV", "/ByW" } do
         assert.are.equal(at:items("Things" .. index), at:items(copy .. index))

@@ -69,7 +69,10 @@ static void the_next_leader_goes_on_with_a_backfill_where_it_stopped(void)
     char item[64];
     struct rig r;
 
+    /* The bookmark passes only stored entries. Without room to sort, they are stored in portions of a few dozen. */
     begin_member(&r);
+    r.options.sorting = (struct pl_sorter_options){ .memory_bytes = 4000, .reserve_bytes = UINT64_MAX };
+    reopen(&r, true);
     wait_for_lead(&r);
     CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
     for (int i = 0; i < 1200; i++) {
@@ -81,6 +84,7 @@ static void the_next_leader_goes_on_with_a_backfill_where_it_stopped(void)
     op.asked.definition = pl_str("{\"indexes\":{\"ByV\":{\"partition_key\":\"V:N\"}}}");
     pl_shard_submit(r.shard, &op);
     done = fill_beyond(&r, 400);
+    CHECK(fill_beyond(&r, done + 200) < 1200);
     CHECK(pl_shard_take(r.shard) == &op && op.reply.rc == 0);
     pl_operation_deinit(&op);
     stop_node(&r, false);

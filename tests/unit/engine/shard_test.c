@@ -556,17 +556,18 @@ static void an_index_that_lost_its_function_keeps_no_other_work_waiting(void)
 /* Half way, the disk is full: filling would take what is left for deletes, and sweeping makes room. */
 static void without_room_what_was_dropped_is_swept_and_nothing_is_filled(void)
 {
+    constexpr int ITEMS = 6000; /* more than one step stores */
     struct rig r;
     struct pl_operation op;
-    uint32_t other, index;
-    int64_t filled;
+    uint32_t other, index = 0;
+    int64_t filled = 0;
     char json[64];
 
     start(&r);
     CHECK(schema(&r, PL_OP_CREATE, "", "{\"table\":\"Other\",\"partition_key\":\"P:S\"}") == 0);
     CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
     other = pl_tables_find(r.tables, pl_str("Other"))->id;
-    for (int i = 0; i < 2000; i++) {
+    for (int i = 0; i < ITEMS; i++) {
         snprintf(json, sizeof json, "{\"P\":\"%d\",\"A\":\"a\"}", i);
         put(&r, json);
     }
@@ -584,17 +585,18 @@ static void without_room_what_was_dropped_is_swept_and_nothing_is_filled(void)
     op.asked.definition =
         pl_str("{\"indexes\":{\"ByA\":{\"partition_key\":\"A:S\",\"project\":\"keys_only\"}}}");
     pl_shard_submit(r.shard, &op);
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 100 && filled == 0; i++) {
         pl_shard_turn(r.shard);
-        sync_once(&r, 0);
+        if (pl_shard_wants_sync(r.shard))
+            sync_once(&r, 0);
         pl_shard_apply(r.shard);
         take_tables(&r);
+        index = pl_tables_find(r.tables, pl_str("Things"))->indexes[0].id;
+        filled = pl_counters_total(pl_shard_counters(r.shard), index).items;
     }
     CHECK(drop_finished(&r) == 1 && op.reply.rc == 0);
     pl_operation_deinit(&op);
-    index = pl_tables_find(r.tables, pl_str("Things"))->indexes[0].id;
-    filled = pl_counters_total(pl_shard_counters(r.shard), index).items;
-    CHECK_MSG(filled > 0 && filled < 2000, "%lld", (long long)filled);
+    CHECK_MSG(filled > 0 && filled < ITEMS, "%lld", (long long)filled);
     pass_ms(&r, 6000);
     CHECK(pl_shard_wants_checkpoint(r.shard));
     pl_shard_end_checkpoint(r.shard, PL_EFULL, &r.why);
@@ -608,7 +610,7 @@ static void without_room_what_was_dropped_is_swept_and_nothing_is_filled(void)
     pass_ms(&r, 6000);
     checkpoint(&r); /* there is room again */
     CHECK(pl_tables_find(r.tables, pl_str("Things"))->indexes[0].state == PL_INDEX_ACTIVE);
-    check_agreement(&r, 2000);
+    check_agreement(&r, ITEMS);
     end(&r);
 }
 
