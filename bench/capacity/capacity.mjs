@@ -3,7 +3,7 @@
 //   node bench/capacity/capacity.mjs DIRECTORY [--quick] [--ring SHAPE]... [--work NAME]... [--beside COMMAND [--beside-work NAME]]
 import { mkdirSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { cpuSeconds, Nodes, pause, PROGRAM } from "../support/nodes.mjs";
+import { cpuSeconds, Nodes, pause, PROGRAM, until } from "../support/nodes.mjs";
 import { printHead, printRow, rounded, spread } from "../support/pairs.mjs";
 import { anyPorts, GROUP_NODES, layoutOf, loadRing, routedPorts, startRing } from "../support/rings.mjs";
 import { median } from "../support/server.mjs";
@@ -71,8 +71,12 @@ async function startSetup(shape, command) {
   return { shape, rings, groups: copies * size / GROUP_NODES, clock };
 }
 
-/** @param {Nodes} ring */
-const leadersOf = async (ring) => (await layoutOf(ring)).groups.map(({ leader }) => ring.get(leader).pid);
+/** A node names only the leaders of which it has recent news. @param {Nodes} ring */
+async function leadersOf(ring) {
+  let names = /** @type {string[]} */ ([]);
+  await until("each group has a leader", async () => (names = (await layoutOf(ring)).groups.map(({ leader }) => leader)).every(Boolean));
+  return names.map((name) => ring.get(name).pid);
+}
 
 /**
  * The CPU time of the leaders for one request, in microseconds. It is sampled while all clients are busy.
