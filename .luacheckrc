@@ -4,7 +4,7 @@ files["lua"] = { not_globals = { "next", "pairs" } } -- lua/perilune/portable/ne
 files["lua/perilune/portable/next.lua"] = { read_globals = { "next" } }
 files["tests/lua"] = { std = "lua54+busted" }
 files["packaging/project/spec"] = { std = "lua54+busted" }
-files["examples/blog/spec"] = { std = "lua54+busted" }
+files["examples/*/spec"] = { std = "lua54+busted" }
 files["bench/procedures/redis.lua"] = { std = "lua51", read_globals = { "redis", "cjson" } }
 files["bench/procedures/tarantool.lua"] = { std = "luajit", read_globals = { "box" } }
 files["bench/procedures/tables"] = { read_globals = { "perilune" } }

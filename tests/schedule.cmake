@@ -101,7 +101,7 @@ pl_schedule(lua/scripts/trigger_once_spec lua/ring/ring_acknowledged_spec GROUPS
 pl_schedule(lua/data/unique_lookup_spec lua/data/unique_waits_spec GROUPS ci slow SECONDS 25 IN_MEMORY)
 pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 270)
 pl_schedule(lua/server/platform_spec GROUPS long SECONDS 15)
-pl_schedule(dynamo/cluster/browser_chat dynamo/cluster/browser_site SECONDS 40) # too long for CI, which has no browser
+pl_schedule(dynamo/cluster/browser_arena dynamo/cluster/browser_chat dynamo/cluster/browser_site SECONDS 40) # too long for CI, which has no browser
 pl_schedule(dynamo/packages/install GROUPS long SECONDS 40) # too long for CI, which has no pip
 pl_schedule(dynamo/packages/balancers dynamo/packages/gunicorn dynamo/packages/runtimes GROUPS long SECONDS 70) # CI has none of these servers
 pl_schedule(dynamo/packages/held dynamo/packages/upgrade GROUPS long WEIGHT 6 SECONDS 200 DEADLINE 1800 IN_MEMORY)

@@ -7,10 +7,10 @@ export default [
   js.configs.recommended,
   { rules: { "no-unused-vars": ["error", { argsIgnorePattern: "^_", ignoreRestSiblings: true }] } },
   { ignores: ["console/**"], languageOptions: { globals: globals.nodeBuiltin } },
-  { files: ["console/**", "tests/console/**", "bench/console.mjs", "examples/chat-web/public/**", "packaging/site/**"], languageOptions: { globals: globals.browser } },
+  { files: ["console/**", "tests/console/**", "bench/console.mjs", "examples/*/public/**", "packaging/site/**"], languageOptions: { globals: globals.browser } },
   {
     // Users read these first. Each declaration and each assignment is a statement of its own.
-    files: ["clients/**", "examples/chat-web/**"],
+    files: ["clients/**", "examples/arena/**", "examples/chat-web/**"],
     rules: { "one-var": ["error", "never"], "no-multi-assign": "error", "no-return-assign": ["error", "always"], "no-sequences": "error", curly: "error" },
   },
   {

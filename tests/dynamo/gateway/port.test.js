@@ -124,17 +124,11 @@ describe("the gateway's port", () => {
     assert.equal((await call(server, "add", { id: "a" })).body, "1");
   });
 
-  it("serves the examples links and sessions", async (t) => {
-    const links = await startGateway(t, "--scripts", "examples/links"), sessions = await startGateway(t, "--scripts", "examples/sessions");
+  it("serves the example links", async (t) => {
+    const links = await startGateway(t, "--scripts", "examples/links");
     const put = (url) => statusOf(web(links, `/s/tz?url=${url}`, { method: "PUT" }));
     assert.deepEqual([await put("ftp://a"), await put("https://a%0Ab"), await put("https://example.org/"), await put("https://a")], [422, 400, 201, 409]);
     assert.equal((await web(links, "/s/tz")).headers.location, "https://example.org/");
     assert.equal((await askNode(links, 'GET Links {"Code":"tz"}')).Hits, 1);
-
-    const login = { name: "ada", password: "ada-password" };
-    await call(sessions, "sign_up", login);
-    const ada = { authorization: `Bearer ${JSON.parse((await call(sessions, "sign_in", login)).body)}` };
-    assert.equal(await statusOf(call(sessions, "sign_out_everywhere", {}, ada)), 200);
-    assert.equal(await statusOf(call(sessions, "my_motto", {}, ada)), 401);
   });
 });

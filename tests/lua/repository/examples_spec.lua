@@ -3,7 +3,7 @@ local lfs = require "lfs"
 local markdown = require "markdown"
 local server = require "server"
 
-local EXAMPLES = { "chat", "links", "sessions", "shop" }
+local EXAMPLES = { "chat", "links", "shop" }
 local read, session = markdown.read, markdown.session
 
 local function write(path, text)
@@ -187,12 +187,19 @@ describe("the example regions #direct", function()
   end)
 end)
 
+describe("the example arena #direct", function()
+  it("passes its own tests", function()
+    local said, code = server.execute "PL_SPEC_TAGS= tests/lua/run examples/arena/spec/arena_spec.lua"
+    assert(code == 0 and said:find "\n[1-9]%d* passed, 0 failed", said)
+  end)
+end)
+
 describe("examples/", function()
   it("holds no example that is not tested here", function()
     local found = {}
     local tested_apart = { blog = "blog_spec", nginx = "client_nginx_spec", ["local-ring"] = "local_ring_spec",
                            compose = "the campaign kubernetes", ["chat-web"] = "browser_chat",
-                           regions = "the test above" }
+                           regions = "the test above", arena = "the test above" }
     for name in lfs.dir("examples") do
       if not name:match("^%.") and name ~= "README.md" then
         assert(read("examples/README.md"):find("[" .. name .. "](", 1, true), "examples/README.md lacks " .. name)

@@ -1,0 +1,68 @@
+--- Players: accounts with unique handles, and the search for them.
+local perilune = require "perilune"
+local rules = require "lib.rules"
+
+local PASSWORD = { type = "S", min = 8, max = 200 }
+local LOGIN = { handle = { type = "S", min = 2, max = 30 }, password = PASSWORD }
+local SESSION_S = 24 * 60 * 60
+
+---@param db perilune.database
+---@param handle string
+---@return table?
+local function find(db, handle) return db:get("Players/ByHandle", { Handle = perilune.fold(handle) }) end
+
+return {
+  table         = "Players",
+  partition_key = "Id:S",
+  attributes    = { Handle = "S", Hash = "S", Gold = "N", Floors = "N", ReadyAt = "N?" },
+
+  indexes = {
+    -- "Ada" and "ada" are the same handle.
+    ByHandle = { partition_key = "Handle:S", unique = true, version = 1, from = { "Handle" },
+      project = function(player) return { Handle = perilune.fold(player.Handle) } end },
+    ByWords = { text = { "Handle" } },
+  },
+
+  procedures = {
+    sign_up = { callers = "anyone", args = LOGIN, run = function(db, args)
+      if args.handle:find "%c" or args.handle:find "^ " or args.handle:find " $" then
+        perilune.refuse { code = "handle", message = "a handle has no spaces at its ends, and no control characters" }
+      end
+      if find(db, args.handle) then perilune.refuse { code = "taken", message = "that handle is taken" } end
+      local id, hash = perilune.id(), perilune.hash_password(args.password)
+      db:put("Players", { Id = id, Handle = args.handle, Hash = hash, Gold = rules.FIRST_GOLD, Floors = 0 })
+      return db:open_session(id, SESSION_S)
+    end },
+
+    sign_in = { callers = "anyone", args = LOGIN, run = function(db, args)
+      local player = find(db, args.handle) or {}
+      perilune.check_password(player.Hash, args.password)
+      return db:open_session(player.Id, SESSION_S)
+    end },
+
+    sign_out = { callers = "signed_in", args = {}, run = function(db)
+      db:delete("Sessions", { Caller = db.caller.id, Session = db.caller.session })
+    end },
+
+    -- The password is needed again, so that a stolen session cannot delete an account.
+    delete_account = { callers = "signed_in", args = { password = PASSWORD }, run = function(db, args)
+      local id = db.caller.id
+      perilune.check_password(db:get("Players", { Id = id }).Hash, args.password)
+      db:delete("Players", { Id = id })
+      db:delete("Scores", rules.score_key(id))
+      db:unschedule("finish_floor", { owner = id, key = "tower" })
+      for each in db:query("Sessions", { Caller = id }) do
+        db:delete("Sessions", { Caller = id, Session = each.Session })
+      end
+    end },
+
+    -- Without `project`, a hit would have the password's hash.
+    find_players = { callers = "signed_in", args = { text = { type = "S", max = 100 } }, run = function(db, args)
+      local players = perilune.list()
+      for i, hit in ipairs(db:search("Players/ByWords", args.text, { project = { "Handle", "Floors" } })) do
+        players[i] = hit.item
+      end
+      return players
+    end },
+  },
+}
