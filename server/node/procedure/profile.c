@@ -71,7 +71,7 @@ void pl_profile_note(struct pl_profile *profile, enum pl_run_event event)
     case PL_RUN_GAINS:
         add(&profile->credit, CREDIT_OF_GAIN, CREDIT_MAX);
         break;
-    case PL_RUN_WRITES_BRIEFLY:
+    case PL_RUN_IS_SHORT:
         extend_streak(profile);
         break;
     case PL_RUN_SUITS_WORKER:

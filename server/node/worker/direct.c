@@ -2,6 +2,7 @@
 #include "node/worker/direct.h"
 
 #include "base/machine.h"
+#include "model/caller.h"
 #include "node/procedure/call.h"
 #include "node/procedure/migrated.h"
 #include "node/procedure/profile.h"
@@ -94,6 +95,12 @@ bool pl_direct_choose(struct pl_direct *direct, struct pl_operation *op)
     return op->plan.commit->direct != NULL;
 }
 
+/* The shard must validate the session's item, so such a call goes there even if it only reads. */
+static bool has_session(const struct pl_operation *op)
+{
+    return op->asked.caller != NULL && op->asked.caller->session.len > 0;
+}
+
 void pl_direct_note_run(struct pl_direct *direct, const struct pl_runner *runner,
                         const struct pl_operation *op)
 {
@@ -103,8 +110,8 @@ void pl_direct_note_run(struct pl_direct *direct, const struct pl_runner *runner
         pl_profile_note(profile, PL_RUN_GAINS);
     if (runner->has_scan || pl_procedure_call_of(op)->work > SHORT_WORK_MAX)
         pl_profile_note(profile, PL_RUN_SUITS_WORKER);
-    else if (op->child_count > 0)
-        pl_profile_note(profile, PL_RUN_WRITES_BRIEFLY);
+    else if (op->child_count > 0 || has_session(op))
+        pl_profile_note(profile, PL_RUN_IS_SHORT);
 }
 
 void pl_direct_forget(struct pl_direct *direct)
