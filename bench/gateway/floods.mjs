@@ -9,6 +9,7 @@ import { generate } from "../support/contenders.mjs";
 import { freePort, memory, pause, PROGRAM } from "../support/nodes.mjs";
 import { cellsOf, measurePairs, printHead, printRow, rounded, untilIdle, verdict } from "../support/pairs.mjs";
 import { startServer } from "../support/server.mjs";
+import { httpOf } from "./requests.mjs";
 
 /**
  * @typedef {object} Flood
@@ -23,12 +24,6 @@ if (!place) throw new Error("usage: floods.mjs DIRECTORY [--quick]");
 const directory = `${place}/gateway-floods`;
 const [PAIRS, SECONDS, SCALE] = quick ? [1, 0.2, 0.02] : [3, 1, 1];
 const CAP_BYTES = 2 ** 30, ADDRESSES = 200, BODY_BYTES_MAX = 262144, REOPEN_MS = 500, GOAL = 1 / 3;
-
-/** @param {string} path below /perilune/ @param {object} args @param {string} [headers] */
-function httpOf(path, args, headers = "") {
-  const body = JSON.stringify(args);
-  return `POST /perilune/${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
-}
 
 /** A short text message, with a mask of zeros. @param {object} message */
 function frameOf(message) {

@@ -3,13 +3,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
-import { text } from "node:stream/consumers";
 import { parseArgs } from "node:util";
 import { startPerilune, startRedis, VALUE_BYTES } from "../support/contenders.mjs";
 import { cpuSeconds, freePort, memory, PROGRAM, until } from "../support/nodes.mjs";
 import { cellsOf, measurePairs, printHead, printRow, rounded, verdict } from "../support/pairs.mjs";
 import { launch } from "../support/server.mjs";
-import { agent, call, post, repeat } from "./requests.mjs";
+import { agent, call, httpOf, post, repeat, sendAll } from "./requests.mjs";
 
 /**
  * @typedef {object} Site
@@ -79,8 +78,11 @@ async function measureCpu({ pids }, count, work) {
  * @param {string} path
  * @param {object} args
  */
-const measureRequest = (site, path, args) =>
-  measureCpu(site, REQUESTS, () => repeat(REQUESTS, async (i) => text(await post(site.port, path, site.sessions[i % VIEWERS], args))));
+function measureRequest(site, path, args) {
+  const keyField = () => (path.startsWith("call") ? `Idempotency-Key: ${crypto.randomUUID()}\r\n` : "");
+  return measureCpu(site, REQUESTS, () =>
+    sendAll(site.port, REQUESTS, (i) => httpOf(path, args, `Authorization: Bearer ${site.sessions[i % VIEWERS]}\r\n${keyField()}`)));
+}
 
 /** @param {Site} site */
 async function measureUpdate(site) {
