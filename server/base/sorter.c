@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/sorter.h"
 
+#include "base/side_thread.h"
+
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/statvfs.h>
@@ -49,8 +50,8 @@ struct spill {
     struct batch batch;
     struct run run;
     int fd;
-    bool is_written, has_thread;
-    pthread_t thread;
+    bool is_written;
+    struct pl_side_thread writer;
 };
 
 struct pl_sorter {
@@ -91,19 +92,12 @@ static void free_batch(struct batch *batch)
     pl_buf_deinit(&batch->slots);
 }
 
-static void join(struct spill *spill)
-{
-    if (spill->has_thread)
-        pthread_join(spill->thread, NULL);
-    spill->has_thread = false;
-}
-
 static void empty(struct pl_sorter *sorter)
 {
     size_t count;
     struct run *runs = runs_of(sorter, &count);
 
-    join(&sorter->spill);
+    pl_side_thread_wait(&sorter->spill.writer);
     for (size_t i = 0; i < count; i++)
         pl_buf_deinit(&runs[i].buffer);
     pl_buf_deinit(&sorter->runs);
@@ -282,9 +276,9 @@ static void begin_spill(struct pl_sorter *sorter)
     swap_batches(sorter);
     spill->fd = sorter->fd;
     spill->run = (struct run){ .at = sorter->file_bytes, .end = sorter->file_bytes };
-    spill->has_thread = spill->batch.records.len >= THREAD_BYTES_MIN &&
-                        pthread_create(&spill->thread, NULL, run_spill, spill) == 0;
-    if (!spill->has_thread)
+    if (spill->batch.records.len >= THREAD_BYTES_MIN)
+        pl_side_thread_start(&spill->writer, run_spill, spill);
+    else
         run_spill(spill);
 }
 
@@ -308,7 +302,7 @@ static int end_spill(struct pl_sorter *sorter)
 
     if (spill->batch.records.len == 0)
         return 0;
-    join(spill);
+    pl_side_thread_wait(&spill->writer);
     if (spill->is_written) {
         pl_buf_append(&sorter->runs, &spill->run, sizeof spill->run);
         sorter->file_bytes = spill->run.end;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/copy/scan.h"
 
+#include "base/side_thread.h"
 #include "base/sorter.h"
 #include "cli/client/json_member.h"
 #include "cli/copy/progress_file.h"
@@ -299,19 +300,19 @@ static int read_ahead(struct scan *scan, struct pl_sorter *sorter, pl_copy_rows_
     read_pages(scan);
     while (goes_on && rc == 0 && (rc = accept_pages(scan, why)) == 0) {
         struct pages *read = scan->pages;
-        pthread_t reader;
+        struct pl_side_thread reader = { 0 };
 
         scan->pages = &both[read == &both[0]];
         goes_on = !pl_copy_scan_is_complete(scan->table) && pl_progress_now_ms() < end_ms &&
-                  (sorter == NULL || !pl_sorter_is_full(sorter)) &&
-                  pthread_create(&reader, NULL, read_pages, scan) == 0;
+                  (sorter == NULL || !pl_sorter_is_full(sorter));
+        if (goes_on)
+            pl_side_thread_start(&reader, read_pages, scan);
         rc = pass_on(scan, read->of_segments, sorter, consume, why);
         if (goes_on && rc == 0 && sorter == NULL)
             rc = pl_copy_progress_save(scan->table->copy, why);
         if (goes_on && rc != 0)
             scan->workers->is_stopping = true;
-        if (goes_on)
-            pthread_join(reader, NULL);
+        pl_side_thread_wait(&reader);
         empty_pages(read);
     }
     empty_pages(scan->pages);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/transfer/restore_check.h"
 
+#include "base/side_thread.h"
 #include "engine/shard/heads.h"
 #include "engine/verify/passing_check.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 
 /* Each round visits all tables, so it should have much to check. */
@@ -17,8 +17,8 @@ struct pl_restore_check {
     uint32_t partition;   /* of the last record that is checked at all */
     uint32_t end;         /* of the partitions that are being checked, or were */
     uint64_t round_bytes; /* since then */
-    bool has_doubts, has_thread;
-    pthread_t thread;
+    bool has_doubts;
+    struct pl_side_thread checker;
 };
 
 struct pl_restore_check *pl_restore_check_new(struct pl_store *store, uint32_t partition_count)
@@ -35,18 +35,11 @@ struct pl_restore_check *pl_restore_check_new(struct pl_store *store, uint32_t p
     return NULL;
 }
 
-static void await_round(struct pl_restore_check *check)
-{
-    if (check->has_thread)
-        pthread_join(check->thread, NULL);
-    check->has_thread = false;
-}
-
 void pl_restore_check_free(struct pl_restore_check *check)
 {
     if (check == NULL)
         return;
-    await_round(check);
+    pl_side_thread_wait(&check->checker);
     pl_passing_check_free(check->passing);
     pl_counters_free(check->counters);
     free(check);
@@ -77,15 +70,15 @@ void pl_restore_check_advance(struct pl_restore_check *check)
 {
     if (check->has_doubts || check->partition <= check->end || check->round_bytes < ROUND_BYTES_MIN)
         return;
-    await_round(check);
+    pl_side_thread_wait(&check->checker);
     check->end = check->partition;
     check->round_bytes = 0;
-    check->has_thread = pthread_create(&check->thread, NULL, run_round, check) == 0;
+    pl_side_thread_start(&check->checker, run_round, check);
 }
 
 bool pl_restore_check_finish(struct pl_restore_check *check)
 {
-    await_round(check);
+    pl_side_thread_wait(&check->checker);
     if (check->has_doubts)
         return false;
     pl_passing_check_run(check->passing, check->partition_count);

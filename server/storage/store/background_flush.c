@@ -18,7 +18,7 @@ int pl_background_flush_begin(struct pl_background_flush *flush)
     if (rc != 0)
         return rc;
     flush->is_begun = true;
-    flush->has_thread = pthread_create(&flush->thread, NULL, run, flush) == 0;
+    pl_side_thread_start(&flush->flusher, run, flush);
     return 0;
 }
 
@@ -26,10 +26,7 @@ int pl_background_flush_wait(struct pl_background_flush *flush)
 {
     if (!flush->is_begun)
         return flush->rc;
-    if (flush->has_thread)
-        pthread_join(flush->thread, NULL);
-    else
-        run(flush);
+    pl_side_thread_wait(&flush->flusher);
     flush->is_begun = false;
     if (flush->rc == 0)
         pl_state_drop_frozen(flush->state);

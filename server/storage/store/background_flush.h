@@ -2,15 +2,14 @@
 #ifndef PL_STORAGE_STORE_BACKGROUND_FLUSH_H
 #define PL_STORAGE_STORE_BACKGROUND_FLUSH_H
 
+#include "base/side_thread.h"
 #include "storage/store/state.h"
-
-#include <pthread.h>
 
 /** A flush of a state on a thread of its own, for an owner that has no workers. Set `state`, and zero the rest. */
 struct pl_background_flush {
     struct pl_state *state;
-    pthread_t thread;
-    bool is_begun, has_thread;
+    struct pl_side_thread flusher;
+    bool is_begun;
     int rc;
 };
 
