@@ -24,7 +24,7 @@ static void note_shard(struct pl_shard *shard, struct pl_driver_job *job)
 }
 
 /* This also lets the shard finish what it can. */
-static struct pl_shard *visit_shard(struct pl_node *node)
+struct pl_shard *pl_node_idle_shard(struct pl_node *node)
 {
     struct visit visit = { .job.body = note_shard };
 
@@ -33,21 +33,16 @@ static struct pl_shard *visit_shard(struct pl_node *node)
     return visit.shard;
 }
 
-struct pl_shard *pl_node_idle_shard(struct pl_node *node)
-{
-    return visit_shard(node);
-}
-
 const struct pl_call_checker *pl_node_call_checker(struct pl_node *node)
 {
-    return pl_script_checker(pl_shard_script(visit_shard(node)));
+    return pl_script_checker(pl_shard_script(pl_node_idle_shard(node)));
 }
 
 int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done, void *state,
                           bool *has_switched, struct pl_reason *why)
 {
     struct pl_node *node = pl_attachment_node(attachment);
-    struct pl_shard *shard = visit_shard(node);
+    struct pl_shard *shard = pl_node_idle_shard(node);
     uintptr_t before = (uintptr_t)pl_shard_script(shard); /* the next one is made while this one exists */
     struct pl_buf packed = { 0 };
     int rc = pl_host_add_triggers(node->host, why);
@@ -68,7 +63,7 @@ int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done
 
 void pl_node_flush_unsynced(struct pl_attachment *attachment)
 {
-    struct pl_shard *shard = visit_shard(pl_attachment_node(attachment));
+    struct pl_shard *shard = pl_node_idle_shard(pl_attachment_node(attachment));
 
     pl_shard_defer_syncs(shard, true);
     pl_shard_join_puts(shard, true);
@@ -81,8 +76,8 @@ int pl_node_sync(struct pl_node *node)
 {
     struct pl_shard_stats stats;
 
-    pl_shard_force_sync(visit_shard(node));
-    stats = pl_shard_stats(visit_shard(node));
+    pl_shard_force_sync(pl_node_idle_shard(node));
+    stats = pl_shard_stats(pl_node_idle_shard(node));
     return stats.journal_durable >= stats.applied_position ? 0 : PL_EUNSURE;
 }
 
@@ -90,11 +85,11 @@ int pl_node_sync(struct pl_node *node)
 
 bool pl_node_run_timed_work(struct pl_node *node)
 {
-    struct pl_shard *shard = visit_shard(node);
+    struct pl_shard *shard = pl_node_idle_shard(node);
     uint64_t changes = pl_shard_stats(shard).changes;
 
     pl_shard_hasten_timed_work(shard);
-    return pl_shard_stats(visit_shard(node)).changes != changes;
+    return pl_shard_stats(pl_node_idle_shard(node)).changes != changes;
 }
 
 void pl_node_set_wait(struct pl_node *node, uint32_t wait_ms)
@@ -133,7 +128,7 @@ uint64_t pl_node_expiry_period_ms(const struct pl_node *node)
 uint64_t pl_node_timed_work_ms(struct pl_node *node)
 {
     const struct pl_engine_settings *settings = &node->options.settings;
-    uint64_t due_ms = pl_shard_compaction_wait_ms(visit_shard(node));
+    uint64_t due_ms = pl_shard_compaction_wait_ms(pl_node_idle_shard(node));
     struct pl_shard_stats stats = pl_driver_stats(node->host->replica->driver);
 
     if (has_ttl(node) && settings->ttl_sweep_ms < due_ms)
@@ -176,7 +171,7 @@ static int fill(struct pl_node *node, const char *folder, struct pl_reason *why)
 {
     struct pl_backup *source = NULL;
     struct pl_buf bytes = { 0 };
-    int rc = pl_backup_open(visit_shard(node), pl_str(""), &bytes, &source, why);
+    int rc = pl_backup_open(pl_node_idle_shard(node), pl_str(""), &bytes, &source, why);
 
     if (rc == 0)
         rc = write_file(folder, PL_BACKUP_MANIFEST, &bytes, NULL, why);

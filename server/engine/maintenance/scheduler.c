@@ -42,8 +42,7 @@ struct pl_maintenance {
     struct pl_walk cleanup;
     bool is_pending; /* the catalog may ask for background work */
     struct pl_finished finished;
-    uint64_t finished_fills; /* as in the stats */
-    uint32_t activated_id;   /* likewise */
+    uint32_t ended_fill_ids[PL_ENDED_FILLS_MAX], ended_fill_count;
     struct pl_stopped_fills stopped;
     bool has_finished;         /* all that the catalog asks for */
     uint64_t background_batch; /* the next step waits until this batch is applied */
@@ -99,12 +98,6 @@ static void end_background_work(struct pl_maintenance *m)
     m->background = PL_BACKGROUND_IDLE;
 }
 
-static void forget_finished(struct pl_maintenance *m)
-{
-    pl_finished_deinit(&m->finished);
-    m->finished_fills = 0;
-}
-
 void pl_maintenance_free(struct pl_maintenance *m)
 {
     if (m == NULL)
@@ -140,7 +133,7 @@ static bool choose_background_work(struct pl_maintenance *m, const struct pl_wri
         return false;
     if (!writer->shares_catalog ||
         pl_finished_count_missing(&(struct pl_finished){ 0 }, writer->catalog) == 0)
-        forget_finished(m);
+        pl_finished_deinit(&m->finished);
     if (!conditions->is_full && pl_backfill_begin(&m->backfill, &m->options.backfill, &m->finished, writer)) {
         m->background = PL_BACKGROUND_FILLING;
     } else if (pl_cleanup_begin(&m->cleanup, &m->finished, writer)) {
@@ -175,8 +168,6 @@ static int note_finished(struct pl_maintenance *m)
     int rc =
         pl_finished_add(&m->finished, is_backfill ? m->backfill.fill_id : m->cleanup.space.id, is_backfill);
 
-    if (rc == 0 && is_backfill)
-        m->finished_fills |= UINT64_C(1) << m->backfill.fill_id % 64;
     return rc != 0 ? rc : PL_STEP_FINISHES;
 }
 
@@ -202,8 +193,8 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
         rc = PL_STEP_CONTINUES;
     if (rc == PL_STEP_FINISHES && writer->shares_catalog)
         rc = note_finished(m);
-    else if (rc == PL_STEP_FINISHES && m->background == PL_BACKGROUND_FILLING)
-        m->activated_id = m->backfill.fill_id;
+    if (rc == PL_STEP_FINISHES && m->background == PL_BACKGROUND_FILLING)
+        m->ended_fill_ids[m->ended_fill_count++ % PL_ENDED_FILLS_MAX] = m->backfill.fill_id;
     /* An index whose module was removed waits for it, but must not hold up the others. */
     if (rc == PL_STEP_FINISHES || rc == PL_ESCRIPT) {
         end_background_work(m);
@@ -441,7 +432,8 @@ void pl_maintenance_reset(struct pl_maintenance *m)
 {
     end_background_work(m);
     pl_expiry_cursors_reset(&m->reaper.cursors);
-    forget_finished(m);
+    pl_finished_deinit(&m->finished);
+    memset(m->ended_fill_ids, 0, sizeof m->ended_fill_ids);
     pl_stopped_fills_deinit(&m->stopped);
     m->has_finished = false;
     m->tokens = (struct pl_token_sweeper){ 0 };
@@ -482,14 +474,15 @@ bool pl_maintenance_name_backlog(const struct pl_maintenance *m, const struct pl
 struct pl_maintenance_stats pl_maintenance_stats(const struct pl_maintenance *m)
 {
     bool is_filling = m->background == PL_BACKGROUND_FILLING;
+    struct pl_maintenance_stats stats = { .background = m->background,
+                                          .background_id =
+                                              is_filling ? m->backfill.fill_id : m->cleanup.space.id,
+                                          .background_done =
+                                              is_filling ? m->backfill.walk.done : m->cleanup.done,
+                                          .fill = pl_backfill_progress(&m->backfill),
+                                          .expired = m->reaper.expired,
+                                          .expiry_lag_ms = m->reaper.last_lag_ms };
 
-    return (
-        struct pl_maintenance_stats){ .background = m->background,
-                                      .background_id = is_filling ? m->backfill.fill_id : m->cleanup.space.id,
-                                      .background_done = is_filling ? m->backfill.walk.done : m->cleanup.done,
-                                      .fill = pl_backfill_progress(&m->backfill),
-                                      .finished_fills = m->finished_fills,
-                                      .activated_id = m->activated_id,
-                                      .expired = m->reaper.expired,
-                                      .expiry_lag_ms = m->reaper.last_lag_ms };
+    memcpy(stats.ended_fill_ids, m->ended_fill_ids, sizeof stats.ended_fill_ids);
+    return stats;
 }

@@ -43,14 +43,15 @@ struct pl_maintenance_conditions {
 
 enum pl_background_work { PL_BACKGROUND_IDLE, PL_BACKGROUND_FILLING, PL_BACKGROUND_SWEEPING };
 
+constexpr size_t PL_ENDED_FILLS_MAX = 32;
+
 struct pl_maintenance_stats {
     enum pl_background_work background;
     uint32_t background_id;   /* of the index or expiries being filled, or of the keyspace being deleted */
     uint64_t background_done; /* items or records so far */
     struct pl_fill_progress fill;
-    uint32_t activated_id; /* of the last backfill that has ended. Readers may not have the new catalog yet */
-    uint64_t
-        finished_fills; /* a bit for the id, modulo 64, of each backfill that only other groups have yet to finish */
+    /* The last backfills that this shard has ended. Other groups may still be filling, and readers may not have the new catalog yet. */
+    uint32_t ended_fill_ids[PL_ENDED_FILLS_MAX];
     uint64_t expired; /* items deleted since the start */
     uint64_t
         expiry_lag_ms; /* how long the oldest expired item had been due in the last round; 0: there was none */

@@ -80,8 +80,9 @@ static struct pl_fill_progress router_filled(void *state, uint32_t id)
 
     if (stats.background == PL_BACKGROUND_FILLING && stats.background_id == id)
         return stats.fill;
-    if (stats.activated_id == id || (stats.finished_fills >> id % 64 & 1) != 0)
-        return (struct pl_fill_progress){ PL_FILL_ENDED };
+    for (size_t i = 0; i < PL_ENDED_FILLS_MAX; i++)
+        if (stats.ended_fill_ids[i] == id)
+            return (struct pl_fill_progress){ PL_FILL_ENDED };
     return (struct pl_fill_progress){ PL_FILL_WALKING };
 }
 
