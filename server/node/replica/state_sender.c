@@ -94,7 +94,7 @@ static void complete(struct pl_shard *shard, struct pl_driver_job *job)
     free_part(part);
 }
 
-/* Scans, calls and the requests of other groups are not all noted, but their writes show as changes. */
+/* The requests of other groups are not noted, but their writes show as changes. */
 static bool is_idle(struct pl_state_sender *sender, uint64_t changes)
 {
     const _Atomic uint64_t *requested_ns = sender->options.requested_ns;

@@ -215,10 +215,12 @@ void pl_hot_keys_note(struct pl_hot_keys *hot, const struct pl_operation *op)
         hot->skip--;
         return;
     }
-    if (op->plan.table == NULL || op->plan.pk.len == 0 || !counts(op->reply.rc))
+    if (op->plan.table == NULL || !counts(op->reply.rc))
         return;
     now_ns = pl_clock_monotonic_ns(&hot->clock);
     atomic_store_explicit(&hot->set->noted_ns, now_ns, memory_order_relaxed);
+    if (op->plan.pk.len == 0)
+        return;
     pthread_mutex_lock(&hot->lock);
     note(hot, op, now_ns);
     pthread_mutex_unlock(&hot->lock);
