@@ -156,7 +156,8 @@ export class Ways {
       await this.#serve(this.place.cap, this.data, "--peer", own, "--join", other);
       await until("the new node has its copy", async () => {
         const nodes = await ask(founder, "NODES");
-        return nodes.length === 2 && nodes.every((/** @type {{ state: string }} */ { state }) => state === "up");
+        // A node is also up before it has been given a replica.
+        return nodes.length === 2 && nodes.every((/** @type {{ state: string, applied: number }} */ { state, applied }) => state === "up" && applied > 0);
       }, PATIENCE_MS);
     });
   }
