@@ -10,6 +10,7 @@ add_executable(quorum floor/quorum.c floor/sockets.c)
 add_executable(delay replicated/delay.c floor/sockets.c)
 target_include_directories(delay PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 add_library(slow_clock SHARED capacity/slow_clock.c)
+target_compile_options(slow_clock PRIVATE -fvisibility=default)
 
 if(PL_TESTS)
   add_executable(load_test load/load_test.c load/histogram.c load/request.c load/reply.c load/grpc.c load/template.c

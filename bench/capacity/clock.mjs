@@ -1,4 +1,5 @@
 // The time of some nodes, which can pass slowly or stand still. slow_clock.c is the nodes' side.
+import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { PROGRAM, until } from "../support/nodes.mjs";
@@ -17,7 +18,15 @@ export class Clock {
   constructor(path, pids) {
     this.#path = resolve(path);
     this.#pids = pids;
-    this.#write("w");
+    this.#prove();
+    this.#write();
+  }
+
+  /** Nothing else would tell that the library has no effect. */
+  #prove() {
+    writeFileSync(this.#path, new BigInt64Array([0n, 0n, 1000n]));
+    const seenNs = BigInt(execFileSync(process.execPath, ["-p", "String(process.hrtime.bigint())"], { env: this.environment, encoding: "utf8" }));
+    if (seenNs > process.hrtime.bigint() / 1000n) throw new Error(`${this.environment.LD_PRELOAD} does not slow the clock`);
   }
 
   /** The environment in which a node has this clock. */
@@ -25,9 +34,9 @@ export class Clock {
     return { LD_PRELOAD: resolve(dirname(PROGRAM), "bench/libslow_clock.so"), SLOW_CLOCK: this.#path };
   }
 
-  /** @param {string} flag */
-  #write(flag) {
-    writeFileSync(this.#path, new BigInt64Array([this.#realNs, this.#seenNs, this.#factor]), { flag });
+  /** The nodes have mapped the file, so it must not be truncated. */
+  #write() {
+    writeFileSync(this.#path, new BigInt64Array([this.#realNs, this.#seenNs, this.#factor]), { flag: "r+" });
   }
 
   /** Stops the nodes. They will not notice that. */
@@ -41,7 +50,7 @@ export class Clock {
   resume(factor) {
     this.#realNs = process.hrtime.bigint();
     this.#factor = BigInt(factor);
-    this.#write("r+");
+    this.#write();
     for (const pid of this.#pids()) process.kill(pid, "SIGCONT");
   }
 }
