@@ -32,6 +32,7 @@ export function listSteps(directory, isQuick) {
     { name: "search", minutes: 1, command: script("search") },
     // Only this step needs the packaged build, so a run that resumes after it does not make that again.
     { name: "procedures", minutes: 16, command: isQuick ? ["bench/run", ...procedures] : ["./dev", "bench", "--packaged", ...procedures] },
+    { name: "gateway", minutes: 2, command: script("gateway/gateway") },
     { name: "streams", minutes: 1, command: script("streams") },
     { name: "recovery", minutes: 1, command: script("recovery", "puts") },
     { name: "tls", minutes: 1, command: script("tls") },

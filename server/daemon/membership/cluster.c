@@ -809,7 +809,7 @@ void pl_cluster_warn_of_changed_secret(const struct pl_cluster *cluster)
     if (rc == 0 && hash_secrets(&secrets) != cluster->secrets_hash)
         rc = pl_reason_set(
             &why, PL_ECONFIG,
-            "%s has changed, but only a restart reads it: cluster-secret.md in the manual has the steps",
+            "%s has changed, but only a restart reads it: cluster-changes.md in the manual has the steps",
             path);
     if (rc != 0)
         pl_log(cluster->options.logger, PL_LOG_WARN, "kept the old cluster secret", "%s",

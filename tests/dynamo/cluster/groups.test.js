@@ -25,7 +25,7 @@ async function post(server, target, body) {
 const call = (server, name, body) => post(server, `DynamoDB_20120810.${name}`, body);
 const callStreams = async (server, name, body) => (await post(server, `DynamoDBStreams_20120810.${name}`, body)).body;
 
-// A repeated transaction consumes read units. A ring counts each item of another group as 4 KB, or 2 units (docs/reference/differences.md).
+// A repeated transaction consumes read units. A ring counts each item of another group as 4 KB, or 2 units (docs/reference/dynamodb.md).
 function allowEstimate(expected, got, itemCount) {
   const [exact, estimate] = [expected, got].map(({ body }) => body.ConsumedCapacity?.[0]);
   const units = estimate?.ReadCapacityUnits;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// What docs/reference/differences.md says.
+// The differences that docs/reference/dynamodb.md lists.
 import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

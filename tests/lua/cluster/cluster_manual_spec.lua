@@ -1,4 +1,5 @@
---- The steps of docs/operate/cluster-secret.md and docs/operate/staging.md, with the commands that those pages show.
+--- The steps of "Change the secret" in docs/operate/cluster-changes.md and of
+-- docs/operate/staging.md, with the commands that those pages show.
 local cluster = require "cluster"
 local markdown = require "markdown"
 local ring = require "ring"
@@ -32,7 +33,8 @@ describe("an operator who follows the manual", function()
 
   it("changes the cluster secret while writes go on", function()
     run "cp -p secret leaked"
-    for step, block in ipairs(markdown.blocks(markdown.read "docs/operate/cluster-secret.md")) do
+    local section = markdown.section(markdown.read "docs/operate/cluster-changes.md", "Change the secret")
+    for step, block in ipairs(markdown.blocks(section)) do
       for command in commands_of(block) do run(command) end
       for i, name in ipairs(NAMES) do
         cluster.stop(name)

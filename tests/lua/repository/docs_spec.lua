@@ -565,7 +565,8 @@ describe("the program and its pages agree about", function()
   } do
     it("the fields of " .. what, function()
       local known = assert(ask("CREATE Tries " .. definition):match("known here are ([^\n]+)"))
-      table_agrees("docs/reference/definitions.md", "Fields of " .. what, all(known, "[%w_]+"))
+      local page = ({ ["an index"] = "indexes", ["a trigger"] = "triggers" })[what] or "definitions"
+      table_agrees("docs/reference/" .. page .. ".md", "Fields of " .. what, all(known, "[%w_]+"))
     end)
   end
 
