@@ -104,7 +104,7 @@ async function compareHttp() {
 
 /** Two clusters of three nodes. The clients are at the leader, or at a follower. */
 async function compareClusters() {
-  const clusters = [0, 1].map((which) => new Nodes(data(which), ["--scripts", "bench/tables", "--log-level", "error"]));
+  const clusters = [0, 1].map((which) => new Nodes(data(which), ["--scripts", "bench/beside", "--log-level", "error"]));
   const places = [];
   for (const [which, nodes] of clusters.entries()) {
     for (const name of ["n1", "n2", "n3"]) await nodes.start(name, { program: [OURS, other][which] });
@@ -119,6 +119,10 @@ async function compareClusters() {
         return lineRate(operation, pipeline)(places[which][place]);
       });
     }
+    await compare(`3 nodes, ${place}: transfers`, async (which) => {
+      await Promise.all(clusters.flatMap((nodes) => [...nodes.running.values()]).map(untilIdle));
+      return load(places[which][place], "--template", `CALL move {"from":"<${KEYS}>","to":"<${KEYS}>"}`, "--seconds", "0.25", "--warmup", "0.05");
+    });
     await compare(`3 nodes, ${place}: lone client`, (which) => loneRate(places[which][place]));
   }
   await Promise.all(clusters.map((nodes) => nodes.remove()));

@@ -68,7 +68,7 @@ async function compareBystanders(both) {
   printRow("p99 of other clients' puts", ...cellsOf(pairs, " ms"));
 }
 
-const folder = resolve(`${directory}/loads-${COUNT}-${BYTES}`), format = asked.csv ? "csv" : "jsonl";
+const folder = resolve(`${directory}/loads-${COUNT}-${BYTES}${asked.baseline ? "-baseline" : ""}`), format = asked.csv ? "csv" : "jsonl";
 mkdirSync(folder, { recursive: true });
 const place = new Workplace(folder, CAP_MB * 2 ** 20);
 const waysOf = (/** @type {string} */ program) => new Ways(place, { program, count: COUNT, format, isScattered: asked.scattered ?? false });

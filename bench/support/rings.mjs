@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { PROGRAM, run, until } from "./nodes.mjs";
 
 /** @typedef {import("./nodes.mjs").Nodes} Nodes */
-/** @typedef {{ partitions: number, groups: { leader: string, followers: string[], partitions: number[] }[] }} Layout */
+/** @typedef {{ partitions: number, groups: { group: string, leader: string, followers: string[], partitions: number[] }[] }} Layout */
 
 export const GROUP_NODES = 3;
 
