@@ -56,12 +56,11 @@ return {
       end
     end },
 
-    -- Without `project`, a hit would have the password's hash.
+    -- Without `project`, a hit would have the password's hash. Without `match`, "Sir Ada" would rank every Sir.
     find_players = { callers = "signed_in", args = { text = { type = "S", max = 100 } }, run = function(db, args)
       local players = perilune.list()
-      for i, hit in ipairs(db:search("Players/ByWords", args.text, { project = { "Handle", "Floors" } })) do
-        players[i] = hit.item
-      end
+      local hits = db:search("Players/ByWords", args.text, { match = "all", project = { "Handle", "Floors" } })
+      for i, hit in ipairs(hits) do players[i] = hit.item end
       return players
     end },
   },

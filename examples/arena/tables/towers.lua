@@ -21,7 +21,8 @@ return {
     finish_floor = { args = { id = "S", points = SECONDS }, run = function(db, args)
       local player = db:update("Players", { Id = args.id },
         { remove = { "ReadyAt" }, add = { Floors = 1, Gold = args.points } }, { returns = "ALL_NEW" })
-      db:update("Scores", rules.score_key(args.id), { set = { Handle = player.Handle }, add = { Points = args.points } })
+      db:update("Scores", rules.score_key(args.id),
+        { set = { Handle = player.Handle }, add = { Points = args.points } })
     end },
   },
 }
