@@ -32,7 +32,7 @@ const startOf = (i) => ({ options: ["--gateway", `127.0.0.1:${ports[i]}`, ...(SI
 const evaluate = (source) => nodes.ask("n1", `EVAL ${JSON.stringify(source)}`);
 
 /** @param {string} what @param {number} ms */
-const note = (what, ms) => times.getOrInsert(what, []).push(ms);
+const note = (what, ms) => times.get(what)?.push(ms) ?? times.set(what, [ms]);
 
 /** @template T @param {string} what @param {() => Promise<T>} work */
 async function timed(what, work) {
@@ -83,7 +83,7 @@ async function playRound(player, i) {
   const [best] = await timed("find_players", () => player.db.read("find_players", { text: `${handleOf(other)} ` }));
   assert.equal(best.Handle, handleOf(other));
   await timed("payment", () => pay(player));
-  await pause(dueMs - performance.now());
+  await pause(Math.max(0, dueMs - performance.now()));
   await until("the screen shows the floor", async () => player.screen.tower?.Floors === player.floors);
   note("a due floor reaches the screen", player.floorShownMs - dueMs);
 }

@@ -1,4 +1,4 @@
---- What the clusters of beside.mjs serve: the table of puts and gets, and a procedure that reads and writes two of its items.
+--- What the clusters of beside.mjs serve: the table of puts and gets, and a procedure that changes two items.
 return {
   table = "Bench", partition_key = "K:S",
   procedures = {

@@ -32,8 +32,8 @@ export async function until(what, holds, patienceMs = 120000) {
     if (performance.now() > end) throw new Error(`waited in vain until ${what}`);
 }
 
-/** Below the ports of outgoing connections, so that none of those takes the place of a node that is down. */
-let nextPort = 10000 + process.pid % 100 * 20;
+/** Below the ports of outgoing connections, so that none of those takes the place of a node that is down. Above 10080, which `fetch` and WebSockets refuse. */
+let nextPort = 10100 + process.pid % 100 * 20;
 
 /** @returns {Promise<number>} */
 export function freePort() {
