@@ -196,7 +196,8 @@ describe("perilune check --scripts", function()
   end
 
   for _, folder in ipairs { "examples/blog/tables", "examples/chat", "examples/chat-web/tables", "examples/links",
-    "examples/regions", "examples/arena/tables", "examples/shop", "packaging/project/tables", "tests/everything/tables" } do
+    "examples/regions", "examples/arena/tables", "examples/shop", "packaging/project/tables",
+    "tests/everything/tables" } do
     it("finds nothing in " .. folder, function() finds_nothing(folder) end)
   end
 
