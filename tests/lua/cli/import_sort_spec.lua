@@ -1,4 +1,5 @@
 --- A large import sorts its rows, and `--data` fills an empty table directly. Neither may change the result.
+local mount = require "mount"
 local perilune = require "perilune"
 local workbench = require "workbench"
 
@@ -105,6 +106,22 @@ describe("the order of an import #direct", function()
         assert.are.same(expected, at_rest(flags, "", indexes, 'stream = "keys_only"'), "seed " .. SEED)
       end)
     end
+
+    it("if the temporary folder has little space #long", function()
+      local disk, why_not = mount.new("tmpfs", 60)
+      if not disk then return pending(why_not) end
+      finally(function() disk:remove() end)
+      write_file("large", 150000, 3000)
+      local import = command("$AT", "large")
+      local cramped = disk:command(("cd %s && TMPDIR=%s %s"):format(at.folder, disk.path, import))
+      local function unordered(line, ...)
+        local got = through_server(line, ...)
+        got.rejected = at:run "jq -c '[.line, .reason, .row]' rejected | sort | md5sum"
+        return got
+      end
+      assert.are.same(unordered(import, IN_FILE_ORDER), unordered(cramped), "seed " .. SEED)
+      assert.are.equal("", (disk:execute("ls -A " .. disk.path)))
+    end)
 
     it("if the file's end is damaged", function()
       at:run "gzip -1 <rows | head -c -20000 >cut"
