@@ -33,7 +33,7 @@ describe("an operator who follows the manual", function()
 
   it("changes the cluster secret while writes go on", function()
     run "cp -p secret leaked"
-    local section = markdown.section(markdown.read "docs/operate/cluster-changes.md", "Change the secret")
+    local section = markdown.read "docs/operate/cluster-changes.md":match "\n## Change the secret\n.-\n## "
     for step, block in ipairs(markdown.blocks(section)) do
       for command in commands_of(block) do run(command) end
       for i, name in ipairs(NAMES) do

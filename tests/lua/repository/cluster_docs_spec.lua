@@ -62,7 +62,9 @@ describe("docs/operate/cluster.md", function()
   teardown(cluster.close)
 
   for _, name in ipairs { "cluster.md", "cluster-changes.md" } do
-    for _, block in ipairs(markdown.blocks(markdown.read("docs/operate/" .. name))) do
+    -- cluster_manual_spec changes the secret, with the restarts between those commands.
+    local page = markdown.read("docs/operate/" .. name):gsub("\n## Change the secret\n.-(\n## )", "%1")
+    for _, block in ipairs(markdown.blocks(page)) do
       -- docs_spec accounts for the other blocks, so those must have no machine's prompt.
       if block.language == "cluster" or ("\n" .. block.text):find "\nn%d%$ " then
         it(name .. ", line " .. block.line, function()
