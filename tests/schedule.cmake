@@ -164,7 +164,9 @@ pl_schedule(cluster/order cluster/moves RELEASE sanitized optimized)
 # These need spare CPU time, which sanitizers do not leave on two cores. cluster/few_kills runs the program of the first with them.
 pl_schedule(cluster/kills disturbed everything RELEASE optimized)
 # Their hundreds of seeds would take ten minutes with sanitizers. Other tests run the same programs with them, with fewer seeds.
-pl_schedule(simulator/shards simulator/regions simulator/region_clocks RELEASE optimized)
+pl_schedule(simulator/shards simulator/regions simulator/region_clocks simulator/ring_coverage RELEASE optimized)
+# It checks the probes, and promises_spec sends their requests to a server with sanitizers.
+pl_schedule(lua/promises/probes_spec RELEASE optimized)
 # These repeat a test with another libcurl, whose leaks are not ours.
 pl_schedule(lua/scripts/task_spec_with_newest_libcurl lua/server/webhooks_spec_with_newest_libcurl
             lua/server/webhook_connections_spec_with_newest_libcurl dynamo/copy/client_with_newest_libcurl
@@ -174,6 +176,8 @@ pl_schedule(lua/repository/package_spec lua/repository/rocks_spec RELEASE optimi
 # It plants its crashes by replacing a function of the C library, which the sanitizers replace too.
 pl_schedule(lua/cluster/crash_spec RELEASE optimized)
 # Other steps of a release contain these.
-pl_schedule(mutant/ compatibility/ lint/clang-tidy-changed lint/clang-tidy-submitted RELEASE none)
+pl_schedule(mutant/ compatibility/ lint/clang-tidy-submitted RELEASE none)
+# A release checks the files that it has changed, and the campaign `extended` all of them.
+pl_schedule(lint/clang-tidy RELEASE none)
 # With sanitizers, their full sizes can take half an hour.
 pl_schedule(lua/generated/ lua/scripts/generated_programs_spec DEADLINE 1800)

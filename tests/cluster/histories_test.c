@@ -33,7 +33,7 @@ static struct trio trio;
 static struct world world;
 static struct parties parties;
 static struct customers customers;
-static size_t history_count = HISTORIES;
+static size_t history_count;
 static uint64_t seed, clock_ms = CLOCK_MS;
 
 /* ---- what happens to the nodes ---------------------------------------------------------------------- */
@@ -206,6 +206,7 @@ int main(int count, char **args)
     program = args[1];
     library = args[2];
     seed = test_seed();
+    history_count = test_count(HISTORIES / 5, HISTORIES);
     if (getenv("PL_HISTORIES") != NULL)
         history_count = strtoull(getenv("PL_HISTORIES"), NULL, 0);
     if (getenv("PL_CLOCK_MS") != NULL)
