@@ -78,7 +78,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} rejects puts for lack of space"
-          description: Free disk space. Reads and deletes still work.
+          description: Free disk space. Reads still work, and so do deletes in tables without point-in-time recovery.
 
       - alert: PeriluneDiskSpaceLow
         expr: perilune_disk_free_bytes / perilune_disk_bytes < 0.15
@@ -231,7 +231,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has an old or large backlog"
-          description: The backlog takes disk space until the trigger has handled it. Resume, fix or remove the trigger.
+          description: The backlog takes disk space until the trigger has handled it. Resume, fix or drop the trigger.
 
       - alert: PeriluneWebhookFailing
         expr: max by (job, table, trigger) (perilune_trigger_failing_seconds) > 300
