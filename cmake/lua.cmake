@@ -30,6 +30,8 @@ add_library(own_lua STATIC ${lua_sources})
 target_compile_definitions(own_lua PRIVATE LUA_USE_LINUX LUA_COMPAT_5_3)
 target_compile_options(own_lua PRIVATE -w)
 target_link_libraries(own_lua PUBLIC m ${CMAKE_DL_LIBS})
+# Its lookups take the address of a number, for which the strong protector would check a canary in every access to a table.
+set_source_files_properties(${PL_LUA_SOURCE}/src/ltable.c PROPERTIES COMPILE_OPTIONS -fstack-protector)
 if(PL_SANITIZE MATCHES undefined)
   # It shifts too far for an invalid sequence, and then discards the result.
   set_source_files_properties(${PL_LUA_SOURCE}/src/lutf8lib.c PROPERTIES COMPILE_OPTIONS -fno-sanitize=shift)

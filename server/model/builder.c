@@ -123,7 +123,7 @@ static bool fits_utf8(struct pl_builder *b, struct pl_bytes text)
 }
 
 /* A length as a varint, and the bytes behind it. Returns where they end. */
-static char *write_with_length(char *to, struct pl_bytes bytes)
+static inline char *write_with_length(char *to, struct pl_bytes bytes)
 {
     uint32_t len = (uint32_t)bytes.len;
 

@@ -29,6 +29,16 @@ enum pl_type pl_type_from_name(struct pl_bytes name)
     return 0;
 }
 
+[[gnu::noinline]] struct pl_item_length pl_item_read_length(struct pl_bytes in)
+{
+    struct pl_bytes rest = in;
+    uint32_t len;
+
+    if (!pl_bytes_take_varint(&rest, &len))
+        return (struct pl_item_length){};
+    return (struct pl_item_length){ .len = len, .prefix_bytes = (uint32_t)(in.len - rest.len) };
+}
+
 /* ---- finding ---- */
 
 /* Names are sorted, so the first one past `name` ends the search. First letters settle most comparisons. */

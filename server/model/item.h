@@ -183,12 +183,19 @@ int pl_builder_finish_value(struct pl_builder *b, struct pl_value *out, struct p
 
 /* ---- one step of a walk: here, for every item that is read or written is walked over ---- */
 
+struct pl_item_length {
+    uint32_t len;
+    uint32_t prefix_bytes; /* what the length itself takes; 0: it is malformed */
+};
+
+/* It takes no address of a variable, which would give every function that walks an item a stack canary. */
+struct pl_item_length pl_item_read_length(struct pl_bytes in);
+
 /* Nearly every length is below 128 and takes one byte, or below 16,384 and takes two. */
 static inline bool pl_item_take_length(struct pl_bytes *in, uint32_t *len)
 {
     const uint8_t *p = (const uint8_t *)in->data;
-    struct pl_bytes rest; /* of its own, so that the compiler may keep `*in` in registers */
-    uint32_t longer;
+    struct pl_item_length longer;
 
     if (in->len > 0 && p[0] < 0x80) {
         *len = p[0];
@@ -200,11 +207,11 @@ static inline bool pl_item_take_length(struct pl_bytes *in, uint32_t *len)
         *in = pl_bytes(p + 2, in->len - 2);
         return true;
     }
-    rest = *in;
-    if (!pl_bytes_take_varint(&rest, &longer))
+    longer = pl_item_read_length(*in);
+    if (longer.prefix_bytes == 0)
         return false;
-    *len = longer;
-    *in = rest;
+    *len = longer.len;
+    *in = pl_bytes(p + longer.prefix_bytes, in->len - longer.prefix_bytes);
     return true;
 }
 

@@ -140,7 +140,7 @@ uint64_t pl_key_hash(struct pl_bytes pk)
     return XXH3_64bits(pk.data, pk.len);
 }
 
-static void put_prefix(void *to, const struct pl_keyspace *space, uint64_t hash)
+static inline void put_prefix(void *to, const struct pl_keyspace *space, uint64_t hash)
 {
     uint8_t *bytes = to;
 

@@ -13,18 +13,23 @@ struct pl_table *pl_table_ref(struct pl_table *table)
     return table;
 }
 
-void pl_table_unref(struct pl_table *table)
+/* Inlined, its copy of the arena would give every unref a stack canary. */
+[[gnu::noinline]] static void free_table(struct pl_table *table)
 {
     struct pl_arena arena;
 
-    if (table == NULL || atomic_fetch_sub_explicit(&table->references, 1, memory_order_acq_rel) != 1)
-        return;
     pl_allowances_unref(table->allowances);
     for (uint32_t i = 0; i < table->index_count; i++)
         pl_allowances_unref(table->indexes[i].allowances);
     arena = table->arena;
     free(table);
     pl_arena_deinit(&arena);
+}
+
+void pl_table_unref(struct pl_table *table)
+{
+    if (table != NULL && atomic_fetch_sub_explicit(&table->references, 1, memory_order_acq_rel) == 1)
+        free_table(table);
 }
 
 int pl_table_copy(const struct pl_table *table, struct pl_table **out)

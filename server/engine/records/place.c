@@ -26,7 +26,7 @@ int pl_place_make_in(struct pl_place *out, const struct pl_keyspace *space, char
 }
 
 /* pk ▸ tail behind `room` bytes, in the arena. NULL: no memory. */
-static char *copy_full(struct pl_bytes pk, struct pl_bytes tail, size_t room, struct pl_arena *arena)
+static inline char *copy_full(struct pl_bytes pk, struct pl_bytes tail, size_t room, struct pl_arena *arena)
 {
     char *bytes = pl_arena_alloc(arena, room + pk.len + tail.len);
 

@@ -186,7 +186,8 @@ struct pl_expr_node *pl_expr_parser_new_node(struct pl_expr_parser *p, enum pl_e
 }
 
 /* An array in the arena that doubles. The old one stays in the arena, unused. */
-static void *grow(struct pl_expr_parser *p, void *array, uint32_t count, uint32_t *capacity, size_t size)
+static inline void *grow(struct pl_expr_parser *p, void *array, uint32_t count, uint32_t *capacity,
+                         size_t size)
 {
     uint32_t more = *capacity == 0 ? 4 : *capacity * 2;
     void *grown;

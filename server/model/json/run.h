@@ -82,7 +82,7 @@ static inline const char *pl_json_run(const char *p, const char *end, uint64_t *
 }
 
 /* Fewer than sixteen bytes: the first and the last ones, which overlap. */
-static inline bool pl_json_copy_short_run(char *to, const char *from, size_t len)
+[[gnu::always_inline]] static inline bool pl_json_copy_short_run(char *to, const char *from, size_t len)
 {
     uint64_t first, last;
     uint32_t head, tail;
