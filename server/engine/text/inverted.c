@@ -35,6 +35,8 @@ static void deinit_contents(struct pl_text_contents *contents, struct pl_text_me
     pl_text_memory_free(memory, contents->neighbors, contents->neighbors_capacity);
     pl_vocabulary_deinit(&contents->vocabulary, memory);
     pl_text_memory_free(memory, contents->live, contents->live_capacity * sizeof *contents->live);
+    pl_text_memory_free(memory, contents->partitions,
+                        contents->partition_capacity * sizeof *contents->partitions);
 }
 
 static size_t compaction_size(const struct pl_inverted *index)
@@ -89,6 +91,28 @@ uint32_t pl_inverted_item_count(const struct pl_inverted *index)
 
 /* ---- numbers ---------------------------------------------------------------------------------------- */
 
+/* A load goes from one partition to the next, so the search begins at the end. NULL: no number has it. */
+static struct pl_text_partition *find_partition(const struct pl_text_contents *contents, uint16_t partition)
+{
+    for (uint32_t i = contents->partition_count; i > 0; i--)
+        if (contents->partitions[i - 1].partition == partition)
+            return &contents->partitions[i - 1];
+    return NULL;
+}
+
+static int add_partition(struct pl_text_contents *contents, struct pl_text_memory *memory, uint16_t partition)
+{
+    int rc;
+
+    if (find_partition(contents, partition) != NULL)
+        return 0;
+    rc = pl_text_memory_reserve(memory, &contents->partitions, &contents->partition_capacity,
+                                contents->partition_count + 1, sizeof *contents->partitions);
+    if (rc == 0)
+        contents->partitions[contents->partition_count++] = (struct pl_text_partition){ 0, partition };
+    return rc;
+}
+
 /* The new number is dead, so that it can get its postings and its `neighbors_size` bytes before it counts. */
 static int add_number(struct pl_text_contents *contents, struct pl_text_memory *memory, struct pl_bytes key,
                       struct pl_text_entry entry, size_t neighbors_size, uint32_t *out)
@@ -102,6 +126,8 @@ static int add_number(struct pl_text_contents *contents, struct pl_text_memory *
     if (rc == 0) /* the extra byte gives even empty neighbors an address */
         rc = pl_text_memory_reserve(memory, &contents->neighbors, &contents->neighbors_capacity,
                                     neighbors_end + 1, 1);
+    if (rc == 0)
+        rc = add_partition(contents, memory, entry.partition);
     if (rc == 0)
         rc = pl_name_set_add(&contents->keys, memory, key, &entry, out);
     if (rc != 0)
@@ -118,6 +144,7 @@ static void make_live(struct pl_text_contents *contents, uint32_t number)
 
     pl_bit_set(contents->live, number);
     contents->live_count++;
+    find_partition(contents, entry->partition)->live_count++;
     contents->live_length += entry->length;
     contents->dead_length -= entry->length;
     pl_text_classes_count(&contents->classes, entry->class, 1, entry->length);
@@ -129,6 +156,7 @@ static void make_dead(struct pl_text_contents *contents, uint32_t number)
 
     pl_bit_clear(contents->live, number);
     contents->live_count--;
+    find_partition(contents, entry->partition)->live_count--;
     contents->live_length -= entry->length;
     contents->dead_length += entry->length;
     pl_text_classes_count(&contents->classes, entry->class, -1, entry->length);

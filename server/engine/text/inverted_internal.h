@@ -15,6 +15,11 @@ struct pl_text_entry {
     uint16_t partition;
 };
 
+struct pl_text_partition {
+    uint32_t live_count;
+    uint16_t partition;
+};
+
 /** All that a compaction replaces. */
 struct pl_text_contents {
     struct pl_name_set keys; /* an item's number is that of its key. Each has a struct pl_text_entry */
@@ -26,6 +31,8 @@ struct pl_text_contents {
     uint32_t live_capacity;
     uint32_t live_count;
     uint64_t live_length, dead_length;
+    struct pl_text_partition *partitions; /* those of all numbers. Many indexes have only one */
+    uint32_t partition_count, partition_capacity;
 };
 
 struct pl_inverted {

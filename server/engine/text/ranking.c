@@ -138,6 +138,17 @@ static void *carve(char **next, size_t size)
     return part;
 }
 
+/* A group has the items of other partitions only during a move. */
+static bool covers_all_items(const struct pl_ranking_request *request,
+                             const struct pl_text_contents *contents)
+{
+    for (uint32_t i = 0; i < contents->partition_count; i++)
+        if (contents->partitions[i].live_count > 0 &&
+            !request->covers(request->context, contents->partitions[i].partition))
+            return false;
+    return true;
+}
+
 int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_request *request,
                    struct pl_ranking **out)
 {
@@ -171,6 +182,8 @@ int pl_ranking_new(const struct pl_inverted *index, const struct pl_ranking_requ
         .is_closed = request->only_counts,
         .first_found = NO_CANDIDATE,
     };
+    if (request->covers != NULL && covers_all_items(request, contents))
+        ranking->request.covers = NULL;
     next = (char *)(ranking + 1);
     ranking->counted.matches = memset(carve(&next, words * sizeof(uint64_t)), 0, words * sizeof(uint64_t));
     ranking->walks = carve(&next, words * sizeof(struct word_walk));

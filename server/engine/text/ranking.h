@@ -23,7 +23,8 @@ struct pl_ranking_request {
     struct pl_bytes tenant;
     bool (*accepts)(void *context, struct pl_bytes filters); /* NULL: all */
     uint32_t tested_filters; /* a set, as in model/text/entry.h. `accepts` may not get the others */
-    bool (*covers)(void *context, uint16_t partition); /* NULL: all, which saves a pass over the items */
+    bool (*covers)(void *context,
+                   uint16_t partition); /* NULL: all. Leaving out an item costs a pass over all */
     void *context;
 
     bool only_counts;                            /* there will be statistics, but no candidates */

@@ -342,6 +342,46 @@ static void rankings_equal_a_scan(void)
 
 /* ---- single properties ------------------------------------------------------------------------------ */
 
+static uint64_t steps_to_choose(const struct pl_ranking_request *request)
+{
+    struct pl_ranking *ranking;
+    uint64_t steps;
+
+    CHECK(pl_ranking_new(inverted, request, &ranking) == 0);
+    steps = pl_ranking_undivided_steps(ranking);
+    pl_ranking_free(ranking);
+    return steps;
+}
+
+static void a_ranking_passes_over_all_items_only_to_leave_some_out(void)
+{
+    struct pl_text_query query;
+    struct pl_ranking_request request = { .query = &query, .tenant = pl_bytes("", 1), .covers = covers };
+
+    begin("english");
+    query = query_of(pl_str("the run"), false);
+    for (int i = 0; i < KEY_COUNT; i++)
+        CHECK(put(change_row(1)) == 0);
+    CHECK(steps_to_choose(&request) > 0);
+
+    for (struct row *row = rows; row < rows + KEY_COUNT; row++) {
+        if (row->partition == 2) {
+            pl_inverted_remove(inverted, pl_str(row->key));
+            row->exists = false;
+        }
+    }
+    CHECK(steps_to_choose(&request) == 0);
+    compare_with_scan(request);
+
+    set_texts(rows, "the run", "");
+    rows->tenant = 0;
+    rows->partition = 2;
+    CHECK(put(rows) == 0);
+    compact();
+    CHECK(steps_to_choose(&request) > 0);
+    compare_with_scan(request);
+}
+
 static void postings_keep_any_gap_and_frequency(void)
 {
     static const uint32_t gaps[] = { 1, 1, 1, 7, 2047, 2048, 5000000 },
@@ -519,6 +559,7 @@ static void a_failed_allocation_leaves_the_index_sound(void)
 int main(void)
 {
     RUN(rankings_equal_a_scan);
+    RUN(a_ranking_passes_over_all_items_only_to_leave_some_out);
     RUN(postings_keep_any_gap_and_frequency);
     RUN(a_ranking_keeps_its_items_until_a_compaction);
     RUN(a_large_ranking_pauses_before_a_long_walk);
