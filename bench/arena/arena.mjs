@@ -1,20 +1,22 @@
-// examples/arena at a real size, through kills and a move: node bench/arena.mjs DIRECTORY [--quick] [--nodes 1|6]
+// examples/arena at a real size, through kills and a move: node bench/arena/arena.mjs DIRECTORY [--quick] [--nodes 1|6]
+// First, each client makes each call alone. Then the players enter.
 // Each player has a socket with the page's three subscriptions, and builds, searches and pays. At the end, all screens must show what the players have earned.
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { connect } from "../clients/javascript/src/client.js";
-import { repeat } from "./gateway/requests.mjs";
-import { freePort, Nodes, pause, PROGRAM, run, until } from "./support/nodes.mjs";
-import { printHead, printRow, rounded } from "./support/pairs.mjs";
-import { layoutOf, startRing } from "./support/rings.mjs";
+import { connect } from "../../clients/javascript/src/client.js";
+import { repeat } from "../gateway/requests.mjs";
+import { freePort, Nodes, pause, PROGRAM, run, until } from "../support/nodes.mjs";
+import { printHead, printRow, rounded } from "../support/pairs.mjs";
+import { layoutOf, startRing } from "../support/rings.mjs";
+import { clientsOf } from "./clients.mjs";
 
 /** @typedef {{ id: string, db: ReturnType<typeof connect>, screen: Record<string, any>, gold: number, floors: number, floorShownMs: number }} Player */
 
 const { values: asked, positionals: [place] } = parseArgs({ allowPositionals: true, options: { quick: { type: "boolean" }, nodes: { type: "string", default: "1" } } });
 if (!place) throw new Error("usage: arena.mjs DIRECTORY [--quick] [--nodes 1|6]");
-const [ACCOUNTS, PLAYERS, PHASE_MS, REST_MS] = asked.quick ? [500, 10, 1000, 200] : [200000, 1000, 20000, 10000];
+const [ACCOUNTS, PLAYERS, LONE_CALLS, PHASE_MS, REST_MS] = asked.quick ? [500, 10, 3, 1000, 200] : [200000, 1000, 51, 20000, 10000];
 const SIZE = Number(asked.nodes), SECRET = "shared", PASSWORD = "correct horse", FIRST_GOLD = 1000, FLOOR_PRICE = 10;
 
 const nodes = new Nodes(`${place}/arena`, ["--log-level", "error", "--scripts", "examples/arena/tables", "--script-settings", `${place}/arena/settings`,
@@ -41,6 +43,9 @@ async function timed(what, work) {
   return result;
 }
 
+/** @param {number} i */
+const openSession = (i) => evaluate(`return db:open_session("p${i}", 3600)`);
+
 /** @param {string} table @param {(i: number) => object} itemOf */
 async function importRows(table, itemOf) {
   const path = `${nodes.directory}/${table}.jsonl`;
@@ -54,7 +59,7 @@ async function enter(i) {
   /** @type {Player} */
   const player = { id: `p${i}`, db, screen: {}, gold: FIRST_GOLD, floors: 0, floorShownMs: 0 };
   db.session = i % 20 === 0 ? await timed("sign_in", () => db.call("sign_in", { handle: handleOf(i), password: PASSWORD }))
-    : await evaluate(`return db:open_session("${player.id}", 3600)`);
+    : await openSession(i);
   for (const name of ["tower", "standing", "leaders"])
     (async () => {
       for await (const result of db.subscribe(name, {}, { onOutage() {} })) {
@@ -76,7 +81,7 @@ async function pay(player) {
 
 /** @param {Player} player @param {number} i */
 async function playRound(player, i) {
-  const seconds = 1 + i % 3, other = Math.floor(Math.random() * ACCOUNTS);
+  const seconds = 1 + i % 3, other = Math.floor(Math.random() * points.length);
   const dueMs = performance.now() + 1000 * seconds; // at the earliest
   await timed("build", () => player.db.call("build", { seconds }));
   [player.gold, player.floors, points[i]] = [player.gold - FLOOR_PRICE + seconds, player.floors + 1, points[i] + seconds];
@@ -95,6 +100,29 @@ function report(phase) {
     printRow(phase, what, all.length, ...[0.5, 0.99].map((share) => rounded(sorted[Math.floor(share * all.length)])));
   }
   times.clear();
+}
+
+/** Each client gets the last of the remaining accounts, because it deletes them. @param {import("./clients.mjs").Client} client */
+async function callAlone({ name: phase, hasCallers, timeCalls }) {
+  const first = points.length - LONE_CALLS, accounts = [];
+  for (let i = first; i < points.length; i++) accounts.push({ i, caller: `p${i}`, session: await openSession(i) });
+  /** @type {{ name: string, argsOf?: (i: number) => Record<string, string | number>, isRead?: boolean, isOpen?: boolean }[]} */
+  const operations = [
+    { name: "sign_up", isOpen: true, argsOf: (i) => ({ handle: `${phase.length} ${phase.slice(0, 6)} ${i}`, password: PASSWORD }) },
+    { name: "sign_in", isOpen: true, argsOf: (i) => ({ handle: handleOf(i), password: PASSWORD }) },
+    { name: "leaders", isOpen: true, isRead: true },
+    { name: "tower", isRead: true },
+    { name: "standing", isRead: true },
+    { name: "find_players", isRead: true, argsOf: (i) => ({ text: handleOf(i) }) },
+    { name: "build", argsOf: () => ({ seconds: 3600 }) },
+    { name: "delete_account", argsOf: () => ({ password: PASSWORD }) },
+  ];
+  for (const { name, argsOf = () => ({}), isRead = false, isOpen } of operations) {
+    if (isOpen || hasCallers)
+      times.set(name, await timeCalls(accounts.map(({ i, ...who }) => ({ name, args: argsOf(i), isRead, ...(!isOpen && who) }))));
+  }
+  if (hasCallers) points.length = first;
+  report(phase);
 }
 
 /** @param {string} phase @param {Player[]} players @param {() => Promise<unknown>} disturb */
@@ -138,6 +166,8 @@ printHead(`${rounded(ACCOUNTS)} accounts, ${PLAYERS} players, ${SIZE} nodes`, "o
 const Hash = await evaluate(`return perilune.hash_password("${PASSWORD}")`);
 await importRows("Players", (i) => ({ Id: `p${i}`, Handle: handleOf(i), Hash, Gold: FIRST_GOLD, Floors: 0 }));
 await importRows("Scores", (i) => ({ League: "world", Player: `p${i}`, Handle: handleOf(i), Points: points[i] }));
+report("importing");
+for (const client of clientsOf(nodes.get("n1"), gateway[0])) await callAlone(client);
 /** @type {Player[]} */
 const players = [];
 await repeat(PLAYERS, async (i) => (players[i] = await enter(i)));
