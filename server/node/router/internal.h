@@ -13,7 +13,8 @@ struct pl_router {
     struct pl_router_replica replica; /* zeroes: none */
     struct pl_tables *tables;         /* NULL: at rest */
     struct pl_read_context read_context;
-    struct pl_ownership ownership; /* as the snapshot had it at the last look, if `has_ownership` */
+    struct pl_ownership ownership;   /* as the snapshot had it at the last look, if `has_ownership` */
+    uint64_t ownership_change_count; /* the snapshot's, before that look */
     bool has_ownership;
     bool keeps_snapshot;
     struct pl_hot_keys *hot_keys;

@@ -17,6 +17,7 @@
 #include "node/router/internal.h"
 #include "node/router/read_locks.h"
 #include "node/router/records.h"
+#include "storage/store/space_version.h"
 
 int pl_router_refresh_snapshot(struct pl_router *router)
 {
@@ -52,17 +53,24 @@ static uint32_t asked_epoch(const struct pl_asked_run *run, uint32_t partition)
     return partition >= run->first && at < run->epochs.len ? pl_get_le32(run->epochs.data + at) : 0;
 }
 
+static int read_ownership(struct pl_router *router)
+{
+    int rc;
+
+    router->ownership_change_count = pl_snapshot_change_count(router->read_context.snapshot);
+    rc = pl_ownership_read(router->read_context.snapshot, router->replica.group, &router->ownership);
+    router->has_ownership = rc == 0;
+    return rc;
+}
+
 /* `*epochs` gets their sum. A group never owns a partition in an older epoch again, so any move changes that. */
 static int look_up_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span,
                          uint64_t *epochs)
 {
-    int rc = router->has_ownership ? 0
-                                   : pl_ownership_read(router->read_context.snapshot, router->replica.group,
-                                                       &router->ownership);
+    int rc = router->has_ownership ? 0 : read_ownership(router);
 
     if (rc != 0)
         return rc;
-    router->has_ownership = true;
     if (op->asked.run.epochs.len > 0 && span.first != op->asked.run.first)
         return PL_EMOVED;
     *epochs = 0;
@@ -95,6 +103,10 @@ int pl_router_check_same_owner(struct pl_router *router, struct pl_operation *op
     uint64_t after;
     int rc;
 
+    /* The look would cost as much as the GET itself. */
+    if (op->name == PL_OP_GET && router->has_ownership &&
+        router->ownership_change_count == pl_snapshot_change_count(router->read_context.snapshot))
+        return 0;
     router->has_ownership = false;
     rc = look_up_owner(router, op, span, &after);
     return rc == 0 && after != before ? PL_EMOVED : rc;

@@ -10,4 +10,10 @@
  */
 uint64_t pl_snapshot_space_version(const struct pl_snapshot *snapshot, struct pl_bytes key);
 
+/**
+ * A number that rises with each held change that the snapshot can see, and after each pl_state_set(). If it is the same before and after
+ * some reads of a renewed snapshot, at most one pl_state_set() came between them.
+ */
+uint64_t pl_snapshot_change_count(const struct pl_snapshot *snapshot);
+
 #endif

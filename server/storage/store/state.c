@@ -35,6 +35,7 @@ struct pl_state {
     struct pl_flush_progress progress;
     _Atomic uint64_t freezes;   /* how many there have been */
     _Atomic uint64_t published; /* readers see the tables as of this version */
+    _Atomic uint64_t set_count; /* of pl_state_set(), whose keys need no new version */
     uint64_t version;           /* what is set now belongs to this version: the published one, or the next */
     struct pl_deleted_ranges deleted;
     _Atomic uint64_t flush_bytes; /* see pl_state_set_flush_bytes() */
@@ -96,6 +97,7 @@ int pl_state_set(struct pl_state *state, struct pl_bytes key, struct pl_bytes va
 {
     int rc = pl_memtable_set(state->active, key, value, tombstone);
 
+    atomic_fetch_add_explicit(&state->set_count, 1, memory_order_release);
     pl_deleted_ranges_note(&state->deleted, &(struct pl_memtable_entry){ key, value, tombstone }, 1);
     return rc;
 }
@@ -410,6 +412,12 @@ uint64_t pl_snapshot_space_version(const struct pl_snapshot *snapshot, struct pl
     uint64_t version = atomic_load(&state->space_versions[space_slot(key)]);
 
     return version > atomic_load(&state->published) ? 0 : (state->seed + version) << 1 | 1;
+}
+
+uint64_t pl_snapshot_change_count(const struct pl_snapshot *snapshot)
+{
+    return published_version(snapshot) +
+           atomic_load_explicit(&snapshot->state->set_count, memory_order_acquire);
 }
 
 static inline int get_at(struct pl_snapshot *snapshot, struct pl_bytes key, uint64_t version,
