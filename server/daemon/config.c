@@ -699,7 +699,7 @@ static const char *describe_mode(enum pl_modes mode)
     case PL_MODE_LOCAL:
         return "perilune local";
     case PL_MODE_CLUSTER:
-        return "a cluster without a ring";
+        return "a cluster whose ring is still off";
     case PL_MODE_RING:
         return "a ring";
     case PL_MODE_CACHE:

@@ -266,9 +266,7 @@ static const struct action actions[] = {
     { "groups", "GROUPS", 1, "N|auto", set_groups, "OK: perilune ring wait shows the progress." },
     { "pause", "PAUSE", 0, NULL, order, "OK: no partition moves by itself until perilune ring resume." },
     { "resume", "RESUME", 0, NULL, order, "OK" },
-    { "on", "ON", 0, NULL, order,
-      "OK: the ring is on, and data spreads from the fourth node on. Older releases cannot open these "
-      "directories any more." },
+    { "on", "ON", 0, NULL, order, "OK: the ring is on, and data spreads from the fourth node on." },
 };
 
 static int read_action(struct command *command, const char *name, struct pl_reason *why)
