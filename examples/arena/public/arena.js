@@ -57,7 +57,7 @@ function showTower({ Id, Handle, Gold, Floors, ReadyAt }) {
   find("#gold").textContent = String(Gold);
   find("#floors").textContent = String(Floors);
   find("#work").textContent = ReadyAt
-    ? `The next floor is ready at ${new Date(1000 * ReadyAt).toLocaleTimeString()}.`
+    ? `The next floor is ready at ${new Date(1000 * ReadyAt).toLocaleString()}.`
     : "";
 }
 
@@ -75,6 +75,12 @@ function setSession(session) {
   for (const subscription of ownSubscriptions) {
     subscription.close();
   }
+  // The next player may use the same window.
+  for (const selector of ["#search", "#delete input"]) {
+    find(selector).value = "";
+  }
+  showList("#found", []);
+  find("#problem").textContent = "";
   db.session = session;
   sessionStorage.setItem("session", session ?? "");
   find("#enter").hidden = Boolean(session);
@@ -120,10 +126,15 @@ function showLeaders(leaders) {
     "#leaders",
     leaders.map(({ Handle, Points }) => `${Handle}: ${Points}`),
   );
+  // Players with equal points share a rank.
+  const points = leaders.map(({ Points }) => Points);
+  for (const [i, item] of find("#leaders").querySelectorAll("li").entries()) {
+    item.value = 1 + points.indexOf(points[i]);
+  }
 }
 
-onSubmit("#enter", async (login, procedure) =>
-  setSession(await db.call(procedure, login)),
+onSubmit("#enter", async ({ handle, password }, procedure) =>
+  setSession(await db.call(procedure, { handle: handle.trim(), password })),
 );
 onSubmit("#build", ({ seconds }) =>
   db.call("build", { seconds: Number(seconds) }),

@@ -30,7 +30,7 @@ describe("the arena", function()
   end
 
   local function pay(event, secret)
-    local body = perilune.json.encode(event)
+    local body = type(event) == "string" and event or perilune.json.encode(event)
     local signature = perilune.hex(perilune.hmac_sha256(secret or SECRET, body))
     local headers = { ["payment-signature"] = signature }
     return db:request { method = "POST", path = "/payments", headers = headers, body = body }.status
@@ -57,6 +57,15 @@ describe("the arena", function()
     assert.is_string(db:call("sign_in", { handle = "ada lovelace", password = PASSWORD }))
     refused("the password is wrong", db:call("sign_in", { handle = "Ada Lovelace", password = "wrong horse" }))
     refused("the password is wrong", db:call("sign_in", { handle = "Nobody", password = PASSWORD }))
+  end)
+
+  it("refuses a handle that is blank, or looks like one that is taken", function()
+    for _, handle in ipairs { "Ada  Lovelace", " Ada Lovelace\u{A0}", "A\u{AD}da Lovelace\u{200B}", "Ａｄａ Lovelace" } do
+      refused("that handle is taken", db:call("sign_up", { handle = handle, password = PASSWORD }))
+    end
+    for _, handle in ipairs { "\u{A0}\u{200B}", "!!" } do
+      refused("a handle needs a letter or a digit", db:call("sign_up", { handle = handle, password = PASSWORD }))
+    end
   end)
 
   it("finds players while their handle is typed, and shows no hash", function()
@@ -88,6 +97,16 @@ describe("the arena", function()
     assert.are.equal(401, pay(event, "a guess"))
     assert.are.same({ 204, 204 }, { pay(event), pay(event) })
     assert.are.equal(130, call(ada, "tower").Gold)
+  end)
+
+  it("refuses a signed event that is no payment", function()
+    for _, body in ipairs { "", "{", "[]", "null", "5", "{}" } do assert.are.equal(400, pay(body), body) end
+    for _, gold in ipairs { -100, 0, 0.5, 1e40, "5", perilune.null } do
+      assert.are.equal(400, pay { id = "p1", player = ada, gold = gold })
+    end
+    assert.are.equal(400, pay { id = "", player = ada, gold = 5 })
+    assert.are.equal(400, pay { id = "p1", player = 7, gold = 5 })
+    assert.are.equal(30, call(ada, "tower").Gold)
   end)
 
   it("deletes an account with all that it has, and frees its handle", function()

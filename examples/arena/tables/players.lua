@@ -6,10 +6,19 @@ local PASSWORD = { type = "S", min = 8, max = 200 }
 local LOGIN = { handle = { type = "S", min = 2, max = 30 }, password = PASSWORD }
 local SESSION_S = 24 * 60 * 60
 
+--- Handles that differ only in case, accents, spaces or invisible characters have the same key.
+---@param handle string
+---@return string
+local function key_of(handle) return table.concat(perilune.terms(handle), " ") end
+
 ---@param db perilune.database
 ---@param handle string
 ---@return table?
-local function find(db, handle) return db:get("Players/ByHandle", { Handle = perilune.fold(handle) }) end
+local function find(db, handle)
+  local key = key_of(handle)
+  if key == "" then perilune.refuse { code = "handle", message = "a handle needs a letter or a digit" } end
+  return db:get("Players/ByHandle", { Handle = key })
+end
 
 return {
   table         = "Players",
@@ -17,16 +26,15 @@ return {
   attributes    = { Handle = "S", Hash = "S", Gold = "N", Floors = "N", ReadyAt = "N?" },
 
   indexes = {
-    -- "Ada" and "ada" are the same handle.
     ByHandle = { partition_key = "Handle:S", unique = true, version = 1, from = { "Handle" },
-      project = function(player) return { Handle = perilune.fold(player.Handle) } end },
+      project = function(player) return { Handle = key_of(player.Handle) } end },
     ByWords = { text = { "Handle" } },
   },
 
   procedures = {
     sign_up = { callers = "anyone", args = LOGIN, run = function(db, args)
-      if args.handle:find "%c" or args.handle:find "^ " or args.handle:find " $" then
-        perilune.refuse { code = "handle", message = "a handle has no spaces at its ends, and no control characters" }
+      if args.handle:find "%c" then
+        perilune.refuse { code = "handle", message = "a handle has no tabs or line breaks" }
       end
       if find(db, args.handle) then perilune.refuse { code = "taken", message = "that handle is taken" } end
       local id, hash = perilune.id(), perilune.hash_password(args.password)

@@ -48,9 +48,12 @@ suite("the arena's page", () => {
     await shows(ada, "#gold", "130");
     await inspect(ada, "arena");
 
+    await ada.getByLabel("Your password").fill(PASSWORD);
     await press(ada, "Sign out");
     await enter(ada, "ada", "Sign in");
     await ada.locator("#game").waitFor();
+    assert.equal(await ada.getByLabel("Your password").inputValue(), "");
+    await shows(ada, "#found li");
     await ada.reload();
     await shows(ada, "#gold", "130");
 
