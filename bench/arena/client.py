@@ -14,9 +14,13 @@ Send = Callable[[dict[str, Any]], object]
 
 def with_perilune(endpoint: str) -> Send:
     db = perilune.Client([endpoint])
-    return lambda call: (db.read if call["isRead"] else db.call)(
-        call["name"], call["args"]
-    )
+
+    def send(call: dict[str, Any]) -> object:
+        if call["isRead"]:
+            return db.read(call["name"], call["args"])
+        return db.call(call["name"], call["args"])
+
+    return send
 
 
 def with_boto3(endpoint: str) -> Send:
