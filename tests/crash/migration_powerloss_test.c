@@ -131,8 +131,9 @@ static uint64_t image_count;
 static void a_fixture_keeps_its_records(void)
 {
     char root[PATH_MAX], before[PATH_MAX], trace[PATH_MAX], image[PATH_MAX], command[4 * PATH_MAX];
-    uint64_t images = strtoull(args[2], NULL, 0) / test_count(5, 1);
-    struct powerloss_options options = { trace, root, before, image, test_seed(), images };
+    struct powerloss_options options = {
+        trace, root, before, image, test_seed(), strtoull(args[2], NULL, 0)
+    };
     struct powerloss_report report;
     uint64_t digest, after;
 

@@ -770,7 +770,7 @@ int main(int argc, char **argv)
     if (argc != 3)
         return 2;
     recorder = argv[1];
-    image_count = strtoull(argv[2], NULL, 10) / test_count(5, 1);
+    image_count = strtoull(argv[2], NULL, 10);
     RUN(a_member_knows_that_all_entries_of_its_flush_are_committed);
     RUN(a_flush_has_no_stages_if_the_directory_cannot_be_marked);
     RUN(the_mark_stays_until_the_last_unfinished_flush_is_gone);
