@@ -165,6 +165,8 @@ pl_schedule(cluster/order cluster/moves RELEASE sanitized optimized)
 pl_schedule(cluster/kills disturbed everything RELEASE optimized)
 # Their hundreds of seeds would take ten minutes with sanitizers. Other tests run the same programs with them, with fewer seeds.
 pl_schedule(simulator/shards simulator/regions simulator/region_clocks simulator/ring_coverage RELEASE optimized)
+# It takes minutes with sanitizers. The other stories have threads or runs with them.
+pl_schedule(crash/story_threads_with_runs RELEASE optimized)
 # It checks the probes, and promises_spec sends their requests to a server with sanitizers.
 pl_schedule(lua/promises/probes_spec RELEASE optimized)
 # These repeat a test with another libcurl, whose leaks are not ours.
