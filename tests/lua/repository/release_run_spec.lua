@@ -11,7 +11,7 @@ end
 describe("the plan of a release", function()
   local plan = "\n" .. server.execute "grep '^[^#]' tests/release/plan"
 
-  it("runs every test, except those that another step contains", function()
+  it("runs every test, except those that another step contains, and clang-tidy on unchanged files", function()
     local left_out = {}
     for line in io.lines(os.getenv "PL_BUILD" .. "/groups.tsv") do
       local name, groups = line:match "^(.-)\t.-\t(.*)$"
@@ -23,7 +23,7 @@ describe("the plan of a release", function()
       if not is_planned then left_out[#left_out + 1] = name end
     end
     table.sort(left_out)
-    assert.are.same({ "compatibility/cluster", "compatibility/server", "lint/clang-tidy-changed",
+    assert.are.same({ "compatibility/cluster", "compatibility/server", "lint/clang-tidy",
       "lint/clang-tidy-submitted" }, left_out)
   end)
 
