@@ -342,6 +342,7 @@ struct ring_history {
     uint16_t last_writer;  /* of an account, in the change that is noted now; 0: none */
     uint16_t half_written; /* a request that has just had its first effect; 0: none */
     struct ring_register {
+        int16_t shown_version; /* the highest that an unvalidated get has returned */
         int16_t version;
         uint64_t writer_sum;
         uint16_t writers[2 * RING_REQUESTS_MAX]; /* by version */
@@ -720,6 +721,9 @@ void ring_history_cancel(struct ring *ring, struct ring_request *request, const 
 uint16_t ring_account_of(struct pl_item item);
 /** The owner of the partition has applied this PUT. */
 void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes value);
+/** An unvalidated get has returned this version. A turn's replies come before its entries are noted, so the check follows the turn. */
+void ring_history_show(struct ring *ring, uint16_t account, int16_t version);
+void ring_history_check_shown(struct ring *ring);
 /** The last version that the request has given the register; 0: none. */
 int16_t ring_history_version_of(const struct ring *ring, uint16_t request, uint16_t reg);
 /** When nothing is under way any more. */

@@ -146,6 +146,21 @@ void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes v
         check_images(ring, &record);
 }
 
+void ring_history_show(struct ring *ring, uint16_t account, int16_t version)
+{
+    struct ring_register *reg = &ring->history.registers[account];
+
+    if (version > reg->shown_version)
+        reg->shown_version = version;
+}
+
+void ring_history_check_shown(struct ring *ring)
+{
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (ring->history.registers[a].shown_version > ring->history.registers[a].version)
+            RING_FAIL(ring, "an unvalidated get shows a write of account %d that is not committed", a);
+}
+
 /* ---- each request by itself --------------------------------------------------------------------------- */
 
 static bool has_happened(const struct ring_request *request)

@@ -487,9 +487,8 @@ static void go_on_reading(struct ring *ring, struct ring_teller *teller, const s
         note_reads(request_of(ring, call), call);
         pl_buf_append_bytes(&teller->read_set, read_set);
         teller->next_read++;
-    } else if (call->versions[call->account] > ring->history.registers[call->account].version) {
-        RING_FAIL(ring, "an unvalidated get of request %u shows a write that is not committed",
-                  call->request);
+    } else {
+        ring_history_show(ring, call->account, call->versions[call->account]);
     }
     choose_call(ring, teller);
     send_later(ring, teller);

@@ -515,7 +515,7 @@ static void note_term(struct ring *ring, struct ring_group *group, uint64_t term
     group->term = term;
 }
 
-void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role)
+static void note_applied(struct replica *replica, const struct pl_shard_role *role)
 {
     struct ring *ring = ring_of(replica->machine);
     struct ring_group *group = &ring->groups[replica->group];
@@ -536,4 +536,10 @@ void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role
         ring_schema_check(ring);
     if (pl_move_is_over(&group->move) && (was_moving || has_new_tables))
         ring_truth_verify(replica);
+}
+
+void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role)
+{
+    note_applied(replica, role);
+    ring_history_check_shown(ring_of(replica->machine));
 }
