@@ -103,8 +103,16 @@ export async function startGroups(flags) {
   return node;
 }
 
-/** @param {string[]} flags */
-export const startFollower = (flags) => startCluster(flags, ["a", "b"]);
+/**
+ * A node joins as a spare, and gets its replica later.
+ * @param {string[]} flags
+ */
+export async function startFollower(flags) {
+  const node = await startCluster(flags, ["a", "b"]);
+  await eventually(() => askNode(node, "STATS", keyIn(flags)), ({ role }) => role === "follower");
+  await settled(node.nodes, keyIn(flags));
+  return node;
+}
 
 /**
  * The spare of a cluster that is no ring.
