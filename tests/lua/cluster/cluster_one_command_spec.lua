@@ -301,6 +301,7 @@ describe("nodes of a platform #long", function()
     launch("n1 n2", os.getenv "PL_PREVIOUS")
     wait_for_page("n1 n2", "/readyz", "^ready")
     nodes.n1:shell("-c", 'CREATE Things {"partition_key":"P:S"}', "-c", 'PUT Things {"P":"before"}')
+    cluster.wait_until("n2 has a replica", function() return cluster.ask("n2", "STATS").role == "follower" end)
     cluster.wait_for_items("n2", 1)
     cluster.kill "n2"
     must_remove "n2"
