@@ -86,7 +86,7 @@ describe("the order of an import #direct", function()
     setup(function() write_file("rows", 25000, 3000) end)
 
     for _, case in ipairs {
-      { "with a global index", "", GLOBAL },
+      { "with a global index #long", "", GLOBAL },
       { "with --duplicates last, and both kinds of index", "--duplicates last", GLOBAL .. ", " .. LOCAL },
       { "with a local index #long", "", LOCAL },
       { "with --if-absent #long", "--if-absent", GLOBAL },

@@ -119,7 +119,7 @@ describe("db:define without one of the table's triggers", function()
   end)
 end)
 
-describe("an item with more dead letters than one change can overtake", function()
+describe("an item with more dead letters than one change can overtake #long", function()
   after_each(scratch.clean)
 
   it("has them all overtaken by its next record, which takes effect once", function()
