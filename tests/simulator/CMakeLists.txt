@@ -61,10 +61,11 @@ endif()
 
 # Whole shards, with the libraries of the build: in a sanitized one, what they do is watched too.
 set(machines machines.c speeds.c lossy_disk.c)
-add_link_options(-Wl,--wrap=pl_group_confirmed) # for machines.c
+set(machines_link_options -Wl,--wrap=pl_group_confirmed)
 add_executable(shard_simulator shard_test.c shards.c ${machines})
 target_include_directories(shard_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(shard_simulator PRIVATE pl_node_replica)
+target_link_options(shard_simulator PRIVATE ${machines_link_options})
 pl_test(simulator/shards shard_simulator)
 
 # A ring of them, with routers, rosters and the planner.
@@ -74,7 +75,8 @@ add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ri
                               ring_restore.c ring_snapshots.c ring_schedule.c ${machines})
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
-target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function,--wrap=pl_table_from_text)
+target_link_options(ring_simulator PRIVATE ${machines_link_options}
+                    -Wl,--wrap=pl_definition_check_function,--wrap=pl_table_from_text)
 pl_test(simulator/ring ring_simulator)
 pl_test(simulator/ring_uneven ring_simulator --uneven)
 pl_test(simulator/ring_large ring_simulator --large)
@@ -172,6 +174,7 @@ pl_must_fail(shards_late_counts shards_late_counts 1000 1)
 add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c ring_copies.c ${machines})
 target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(region_simulator PRIVATE pl_daemon)
+target_link_options(region_simulator PRIVATE ${machines_link_options})
 pl_test(simulator/regions region_simulator)
 pl_test(simulator/region_clocks region_simulator --clocks)
 pl_test(simulator/region_founding region_simulator --founding)
