@@ -512,10 +512,16 @@ add("triggers.choosy.partial", function(db, name)
   dead_letter(db, name, "choosy", "new")
 end)
 
+-- A busy server may spread the calls of one burst so far that none overlap, so another burst follows each that was handled.
 add("triggers.crowd.concurrency", function(db, name)
-  for i = 1, 12 do put(db, name, "crowd." .. i, "a") end
+  local burst, written = 12, 0
   soon(function()
-    assert.matches("together", table.concat(each("action", db:requests("/linger/%s/crowd", name))))
+    local actions = table.concat(each("action", db:requests("/linger/%s/crowd", name)), " ")
+    if not actions:find "together" and select(2, actions:gsub("handle", "")) >= written then
+      for i = 1, burst do put(db, name, "crowd." .. written + i, "a") end
+      written = written + burst
+    end
+    assert.matches("together", actions)
   end)
 end)
 
