@@ -54,7 +54,7 @@ describe("LuaRocks #long", function()
 
   --- Returns what goes before a command, so that it finds only the programs and pkg-config's files of the packages
   -- that the engine's rockspec names, of LuaRocks, of those that every Debian has, and of what they depend on.
-  -- Headers are all there: LuaRocks looks for Lua's beside its programs.
+  -- GCC and CMake are those on the path. Headers are all there: LuaRocks looks for Lua's beside its programs.
   local function with_named_packages_only()
     local packages = read_rockspec(ENGINE).description.detailed:match "apt%-get install ([%w%.%s-]+)$"
     run(([[mkdir -p usr/bin pkgconfig && ln -s /usr/include usr
@@ -62,6 +62,7 @@ describe("LuaRocks #long", function()
         xargs apt-cache depends --recurse --installed --no-recommends --no-suggests --no-enhances --no-conflicts \
           --no-breaks --no-replaces | grep '^[a-z]' | sort -u | xargs dpkg-query -L 2>/dev/null >files
       sed -nE 's,^(/usr)?/bin/,/usr/bin/,p' files | sort -u | xargs ln -st usr/bin
+      command -v cc gcc cmake gcc-ar gcc-ranlib | xargs ln -sft usr/bin
       grep '\.pc$' files | xargs ln -st pkgconfig]]):format(assert(packages, "it names no packages"):gsub("%s+", " ")))
     return (("env -i PATH=@/usr/bin PKG_CONFIG_LIBDIR=@/pkgconfig HOME=@ LC_ALL=C.UTF-8 "):gsub("@", folder))
   end
