@@ -96,8 +96,8 @@ pl_schedule(lua/cluster/ lua/ring/ lua/regions/ GROUPS ci)
 pl_schedule(dynamo/cluster/browser dynamo/cluster/browser_proxy dynamo/cluster/cache_histories dynamo/cluster/follower
             dynamo/cluster/groups dynamo/cluster/regions dynamo/cluster/spare dynamo/permissions/matrix lua/ring/ring_space_spec
             WEIGHT 4 SECONDS 120)
-pl_schedule(lua/scripts/large_transaction_spec lua/scripts/trigger_order_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
-pl_schedule(lua/scripts/trigger_order_spec GROUPS ci long slow)
+pl_schedule(lua/scripts/large_transaction_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
+pl_schedule(lua/scripts/trigger_order_spec GROUPS ci long slow WEIGHT 4 SECONDS 40 IN_MEMORY)
 pl_schedule(lua/scripts/trigger_once_spec lua/ring/ring_acknowledged_spec GROUPS ci slow WEIGHT 4 SECONDS 40 IN_MEMORY)
 pl_schedule(lua/data/unique_lookup_spec lua/data/unique_waits_spec GROUPS ci slow SECONDS 25 IN_MEMORY)
 pl_schedule(lua/cluster/cluster_first_start_spec lua/cluster/cluster_one_command_spec SECONDS 270)
