@@ -11,11 +11,11 @@ import { startNode } from "../lib/server.js";
 
 const cwd = await newWebProject(), version = (await execute(["perilune", "version"])).split(/\s/)[1];
 
-async function runExamples(t, language, ...command) {
+async function runExamples(t, language, command, project = cwd) {
   const server = await startNode("--scripts", `${cwd}/tables`);
   t.after(() => server.stop());
   for (const block of readFileSync(`clients/${language}/README.md`, "utf8").match(/(?<=```\w+\n)[^]*?(?=```)/g)) {
-    const printed = await execute([...command, block.replace("http://127.0.0.1:8000", server.endpoint)], { cwd });
+    const printed = await execute([...command, block.replace("http://127.0.0.1:8000", server.endpoint)], { cwd: project });
     assert.equal(printed.replace(/^\(.*(ExperimentalWarning|trace-warnings).*\n/gm, ""), block.match(/(?<=(#|\/\/)> ).*\n/g).join(""));
   }
 }
@@ -25,23 +25,33 @@ async function installAndRun(t, source) {
   await execute([PYTHON, "-m", "venv", "--system-site-packages", "--without-pip", environment]);
   assert.ok((await execute([python, "-m", "pip", "install", "--no-index", "--no-build-isolation", source])).includes(`client-${version}\n`));
   await execute([python, "-c", "import perilune; open(perilune.__path__[0] + '/py.typed')"], { cwd });
-  await runExamples(t, "python", python, "-c");
+  await runExamples(t, "python", [python, "-c"]);
+}
+
+async function gitUrl() {
+  const repository = folderWith({});
+  for (const path of ["clients", "package.json"]) cpSync(path, `${repository}/${path}`, { recursive: true });
+  await execute(["sh", "-c", "git init && git add . && git -c user.name=test -c user.email=test@example.org commit -m clients"], { cwd: repository });
+  return `git+file://${repository}`;
+}
+
+async function runInJavaScript(t, project) {
+  assert.equal(JSON.parse(readFileSync(`${project}/node_modules/perilune-client/package.json`)).version, version);
+  await runExamples(t, "javascript", ["node", "--input-type=module", "-e"], project);
 }
 
 describe("the installed packages", () => {
-  it("run the README's example in JavaScript", async (t) => {
-    assert.equal(JSON.parse(readFileSync(`${cwd}/node_modules/perilune-client/package.json`)).version, version);
-    await runExamples(t, "javascript", "node", "--input-type=module", "-e");
+  it("run the README's example in JavaScript", (t) => runInJavaScript(t, cwd));
+
+  it("run it from a git URL", async (t) => {
+    const project = folderWith({ "package.json": "{}" });
+    await execute(["npm", "install", "--offline", "--no-audit", await gitUrl()], { cwd: project });
+    await runInJavaScript(t, project);
   });
 
   it("run the README's examples in Python, from the wheel", async (t) => installAndRun(t, await buildPackage("python")));
 
-  it("run them from a git URL", async (t) => {
-    const repository = folderWith({});
-    cpSync("clients", `${repository}/clients`, { recursive: true });
-    await execute(["sh", "-c", "git init && git add . && git -c user.name=test -c user.email=test@example.org commit -m clients"], { cwd: repository });
-    await installAndRun(t, `git+file://${repository}#subdirectory=clients/python`);
-  });
+  it("run them from a git URL", async (t) => installAndRun(t, `${await gitUrl()}#subdirectory=clients/python`));
 
   it("make a wrong name, argument or use of a result a compile error", async () => {
     const scripts = folderWith({ "rooms.lua": `return { procedures = { plain = function() end, hold = {
