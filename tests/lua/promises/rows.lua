@@ -512,7 +512,7 @@ add("triggers.choosy.partial", function(db, name)
   dead_letter(db, name, "choosy", "new")
 end)
 
--- A busy server may spread the calls of one burst so far that none overlap, so another burst follows each that was handled.
+-- A busy server may spread the calls of a burst so far that none overlap. Then another burst follows.
 add("triggers.crowd.concurrency", function(db, name)
   local burst, written = 12, 0
   soon(function()
