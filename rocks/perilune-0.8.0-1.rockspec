@@ -11,7 +11,7 @@ the whole engine runs in your process. The rock includes the client, perilune.co
 The build needs GCC 16 and CMake 4.4 on the path. The rest comes from Debian with: apt-get install libc6-dev
 ninja-build pkg-config liblua5.4-dev libuv1-dev liblmdb-dev libcjson-dev libxxhash-dev nettle-dev
 libutf8proc-dev libstemmer-dev liblz4-dev libzstd-dev libsodium-dev libgmp-dev
-libcurl4-openssl-dev]],
+libcurl4-openssl-dev binutils]],
   license = "MIT",
 }
 dependencies = { "lua >= 5.4, < 5.5" }

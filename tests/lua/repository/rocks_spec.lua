@@ -62,7 +62,7 @@ describe("LuaRocks #long", function()
         xargs apt-cache depends --recurse --installed --no-recommends --no-suggests --no-enhances --no-conflicts \
           --no-breaks --no-replaces | grep '^[a-z]' | sort -u | xargs dpkg-query -L 2>/dev/null >files
       sed -nE 's,^(/usr)?/bin/,/usr/bin/,p' files | sort -u | xargs ln -st usr/bin
-      command -v cc gcc cmake gcc-ar gcc-ranlib | xargs ln -sft usr/bin
+      for tool in cc gcc cmake gcc-ar gcc-ranlib; do command -v $tool; done | xargs ln -sft usr/bin
       grep '\.pc$' files | xargs ln -st pkgconfig]]):format(assert(packages, "it names no packages"):gsub("%s+", " ")))
     return (("env -i PATH=@/usr/bin PKG_CONFIG_LIBDIR=@/pkgconfig HOME=@ LC_ALL=C.UTF-8 "):gsub("@", folder))
   end
