@@ -32,6 +32,12 @@ local function with_things(options, definition)
   return db, path
 end
 
+-- The first look goes on in short steps between writes, so on a busy machine it can reach what a test puts next.
+local function after_first_look(db, path)
+  assert(db:run_due())
+  return db, path
+end
+
 describe("an expired item", function()
   after_each(scratch.clean)
 
@@ -51,7 +57,7 @@ describe("an expired item", function()
   end)
 
   it("goes when the database is opened", function()
-    local db, path = with_things { ttl_sweep_ms = NEVER }
+    local db, path = after_first_look(with_things { ttl_sweep_ms = NEVER })
     assert(db:put("Things", { P = "a", G = "g", T = os.time() - 1 }))
     assert(db:put("Things", { P = "b", G = "g", T = os.time() + 1000 }))
     db = scratch.reopen(db, path)
@@ -61,9 +67,8 @@ describe("an expired item", function()
   end)
 
   it("can be read, filtered, updated and given more time until it goes", function()
-    local db, path = with_things { ttl_sweep_ms = NEVER }
+    local db, path = after_first_look(with_things { ttl_sweep_ms = NEVER })
     local now = os.time()
-    assert(db:put("Others", { P = "the first look is taken" }))
     for _, p in ipairs { "a", "b", "c" } do
       assert(db:put("Things", { P = p, G = "g", T = now - 10 }))
     end
@@ -128,7 +133,7 @@ return {
 
   it("goes with what a function made of it, when the function is not there", function()
     local scripts = scratch.scripts { ["things.lua"] = MODULE, ["others.lua"] = OTHERS }
-    local db, path = scratch.open { scripts = scripts, ttl_sweep_ms = NEVER }
+    local db, path = after_first_look(scratch.open { scripts = scripts, ttl_sweep_ms = NEVER })
     assert(db:put("Things", { P = "b", G = "g", T = os.time() - 10 }))
     db = scratch.reopen(db, path)
     assert.are.equal(1, db:stats().expired)
